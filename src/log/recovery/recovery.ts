@@ -26,7 +26,6 @@ import { readSegmentList } from '../state/segment-list.ts'
 import type { WalFiles } from '../wal/wal-files.ts'
 import { type DoubtfulTail, findDoubtfulTail, type TailKeeper } from './doubtful-tail.ts'
 import { completeSwaps } from './interrupted-swaps.ts'
-import { fillHoles } from './salvage.ts'
 import {
   type CheckResult,
   damagedBelowRecoveryPoint,
@@ -37,6 +36,7 @@ import { controlLogFlaw, endingAbove, type FileFlaw, inspectState } from './stat
 import { removeStrayBytes } from './stray-bytes.ts'
 import { type FlawFacts, type FlawVerdict, verdictOn } from './verdict.ts'
 import { mayHaveOnlyCopy } from './wal-copies.ts'
+import { fillHoles } from './wal-restore.ts'
 
 export interface Recovered {
   /** The state files in the directory before any repair. Their names have no suffix. */

@@ -16,31 +16,43 @@ export interface StrandedRun extends OffsetRun {
 export type EpochHistory = Pick<ControlEntries, 'epochAt' | 'positionOf'>
 
 /**
- * Leaves out stale batches, and those that continue the log at `logEnd`, which the start replays.
- * @param history null to include batches that may be stale
- * @param until the offset at which the search ends
+ * Returns the batches above `logEnd` that are not in `inFiles`, except those that continue the log, which a start
+ * replays. @throws Faulted
  */
 export function runsOnlyInWal(
   written: WalRecords,
-  history: EpochHistory | null,
+  history: EpochHistory,
   logEnd: number,
   inFiles: readonly OffsetRun[] = [],
-  until = Infinity,
 ): StrandedRun[] {
   // Every start after a crash asks, and the offset of the last record usually answers without a read.
   const newest = written.at(-1)
   if (newest === undefined || newest.baseOffset(newest.count - 1) <= logEnd) return []
+  const [replayed] = runsInWal(written, history, { offset: logEnd, endOffset: Infinity })
+  const offset = replayed?.offset === logEnd ? replayed.endOffset : logEnd
+  return runsInWal(written, history, { offset, endOffset: Infinity }, inFiles)
+}
+
+/**
+ * Returns the batches of the write-ahead log that lie in `range`, and not in `inFiles`.
+ * @param history tells which batches are stale; null to include them
+ * @throws Faulted
+ */
+export function runsInWal(
+  written: WalRecords,
+  history: EpochHistory | null,
+  range: OffsetRun,
+  inFiles: readonly OffsetRun[] = [],
+): StrandedRun[] {
   const runs: StrandedRun[] = []
-  let replayedEnd = logEnd
-  for (const chunk of chunksFrom(logEnd, written)) {
+  if (lowestOffset(written) >= range.endOffset) return runs
+  for (const chunk of chunksFrom(range.offset, written)) {
     for (const { bytes, position } of chunk) {
       const [offset, endOffset] = [batch.baseOffset(bytes, 0), batch.nextOffset(bytes, 0)]
-      if (endOffset > until) return runs
-      if (offset < logEnd || (history !== null && position !== history.positionOf(offset))) continue
+      if (endOffset > range.endOffset) return runs
+      if (offset < range.offset || (history !== null && position !== history.positionOf(offset))) continue
       if (history !== null && batch.leaderEpoch(bytes, 0) !== history.epochAt(offset)) continue
-      if (offset === replayedEnd) replayedEnd = endOffset
-      if (offset < replayedEnd || inFiles.some((run) => run.offset < endOffset && offset < run.endOffset))
-        continue
+      if (inFiles.some((run) => run.offset < endOffset && offset < run.endOffset)) continue
       const last = runs.at(-1)
       if (last?.endOffset === offset) {
         last.endOffset = endOffset
@@ -49,26 +61,6 @@ export function runsOnlyInWal(
     }
   }
   return runs
-}
-
-/**
- * Returns the batches of the write-ahead log that lie in `range`, and not in `inFiles`. Unlike `runsOnlyInWal`, it
- * includes those that continue the log. @throws Faulted
- */
-export function runsInWal(
-  written: WalRecords,
-  history: EpochHistory | null,
-  range: OffsetRun,
-  inFiles: readonly OffsetRun[] = [],
-): StrandedRun[] {
-  if (lowestOffset(written) >= range.endOffset) return []
-  return runsOnlyInWal(
-    written,
-    history,
-    -1,
-    [{ offset: 0, endOffset: range.offset }, ...inFiles],
-    range.endOffset,
-  )
 }
 
 /** The lowest offset of any record, even a stale one; Infinity without one. It needs no read. */

@@ -6,15 +6,8 @@ import { directoryOf, keyOf } from '../../broker/partitions/partition-table.ts'
 import { checkAcceptable } from '../../broker/replicas/only-replica-loss.ts'
 import { hasOnlyCopyOfHolds, lostHoldsBatch } from '../../broker/snapshots/lost-holds.ts'
 import { setAsideSuffix } from '../../log/files/names.ts'
-import {
-  conditionOf,
-  type LogCondition,
-  type Loss,
-  needsRepair,
-  planSalvage,
-  type SalvageOptions,
-  salvageLog,
-} from '../../log/recovery/salvage.ts'
+import { conditionOf, type LogCondition, needsRepair } from '../../log/recovery/log-condition.ts'
+import { type Loss, planSalvage, type SalvageOptions, salvageLog } from '../../log/recovery/salvage.ts'
 import { historyOf, moveOf, type Topic } from '../../machines/cluster/state.ts'
 import { isSnapshotsTopic } from '../../protocol/snapshot-format.ts'
 import { type StoppedBroker, unlessDamaged } from './stopped-broker.ts'

@@ -1,7 +1,7 @@
 // @release
 /** For each kind of damage to each file of a replica, a start, `log verify` and `log repair` agree on its condition. */
 import t from 'tap'
-import type { LogCondition } from '../../../src/log/recovery/salvage.ts'
+import type { LogCondition } from '../../../src/log/recovery/log-condition.ts'
 import { LogRepair } from '../../../src/tools/recovery/log-repair.ts'
 import { verifyReplicas } from '../../../src/tools/recovery/stored-replicas.ts'
 import { topicNamesIn } from '../../../src/tools/recovery/topic-names.ts'

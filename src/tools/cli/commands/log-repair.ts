@@ -1,6 +1,7 @@
 /** `lograft log repair`: keeps the intact part of damaged logs that have no other replica. */
 import { Faulted } from '../../../base/errors.ts'
-import { type Loss, needsRepair } from '../../../log/recovery/salvage.ts'
+import { needsRepair } from '../../../log/recovery/log-condition.ts'
+import type { Loss } from '../../../log/recovery/salvage.ts'
 import { describeLoss, LogRepair } from '../../recovery/log-repair.ts'
 import type { StoppedBroker } from '../../recovery/stopped-broker.ts'
 import { adviceOnLostRecords } from '../../recovery/store-advice.ts'
