@@ -47,7 +47,7 @@ export interface AvroOptions<L extends LogicalTypes = LogicalTypes, N extends Lo
   readonly logicalTypes?: L
   /**
    * 'auto' reads a long as a number, and as a bigint beyond 2^53. 'bigint' reads every long as a bigint. With 'number'
-   * a long beyond 2^53 is an error. Both numbers and bigints can always be written. Defaults to 'auto'. Use 'bigint'
+   * a long beyond 2^53 is an error. At run time, each accepts numbers and bigints. Defaults to 'auto'. Use 'bigint'
    * for 64-bit ids and nanoseconds, because TypeScript otherwise declares a long as a number. Writing a number beyond
    * 2^53 is an error, since it may have been rounded.
    */

@@ -113,8 +113,11 @@ function checkRuns(meters: readonly Meter[], signal: AbortSignal): void {
   for (const error of meters.flatMap(({ errors }) => errors))
     printMessage(`lograft: ${error.count} x ${error.code}: ${error.message}`)
   const errors = meters.reduce((sum, { errorCount }) => sum + errorCount, 0)
-  if (errors > 0)
-    throw new CommandError(`${count(errors, 'error')}; the latencies cover only the records that succeeded`)
+  const hasUnstored = meters.some(({ errors }) => errors.some(({ code }) => code === 'NOT_STORED'))
+  const covered = hasUnstored
+    ? 'include records that were not stored'
+    : 'cover only the records that succeeded'
+  if (errors > 0) throw new CommandError(`${count(errors, 'error')}; the latencies ${covered}`)
   if (signal.aborted) throw new CommandError('interrupted; the result covers the run so far')
   if (meters.some(({ throughput }) => throughput.records === 0))
     throw new CommandError('there were no records to measure')

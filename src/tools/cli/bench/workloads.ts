@@ -42,7 +42,9 @@ export async function producing(client: Client, options: LoadOptions): Promise<W
       try {
         const missing =
           (await countMissing?.(meter.completedRecords, signal.aborted ? 1000 : timeout * 1000)) ?? 0
-        const message = `the topic lacks records that were sent with acks=${acks}: use --acks all to see the cause`
+        const message =
+          `the topic lacks records that were sent with acks=${acks}: use --acks all to see the cause` +
+          (acks === '0' ? ". If that succeeds, lower --batch-size to the topic's max.message.bytes" : '')
         if (missing > 0) meter.retract({ code: 'NOT_STORED', message }, missing)
         // With acks=0, the last records were still in the socket's buffers when they counted as done.
         else if (acks === '0') meter.extend()
