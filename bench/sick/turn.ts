@@ -5,6 +5,9 @@ import { Network } from '../../test/nemesis/network.ts'
 import type { Options, Sample } from '../benchmark.ts'
 import { connectTo, createTopic, productsOf } from '../clusters.ts'
 import { restoreLeaders, untilInSync, untilPolled } from '../production/replicas.ts'
+import { diagnostics } from '../samples.ts'
+import { cpuSecondsOf, meterCompiler } from '../usage.ts'
+import { warmUp } from '../warm-up.ts'
 import { mountDevice } from './device.ts'
 import { type Fault, sicknesses } from './faults.ts'
 import {
@@ -25,14 +28,24 @@ export interface SickTurn {
 
 const usualPlan = {
   warmUpMs: 15_000,
+  warmUpTurns: { max: 20, withoutJvm: 1 },
   healthyMs: 10_000,
   reactionMs: 30_000,
   sickMs: 15_000,
   hangs: 20,
   hangMs: 10_000,
 }
-const quickPlan = { warmUpMs: 1000, healthyMs: 1000, reactionMs: 1000, sickMs: 2000, hangs: 1, hangMs: 1000 }
+const quickPlan = {
+  warmUpMs: 1000,
+  warmUpTurns: { max: 1, withoutJvm: 1 },
+  healthyMs: 1000,
+  reactionMs: 1000,
+  sickMs: 2000,
+  hangs: 1,
+  hangMs: 1000,
+}
 const warmUpSpeed = 5
+const jvmWarmUpSpeed = 20
 /** The clients get this long to find a leader that has returned. */
 const settleMs = 2000
 const victimId = 1
@@ -65,13 +78,22 @@ for (const topic of steadyLibraries)
 const group = await findVictimsGroup()
 const traffic = new SteadyTraffic(cluster.bootstrap, group)
 
-await traffic.during(() => sleep(plan.warmUpMs), warmUpSpeed)
+const percents = await warmUp(plan.warmUpTurns, warmUpTurn)
+if (percents.length > 0) log(`the compiler in the warm-up, %: ${percents.map(Math.round).join(' ')}`)
 const sample = await (fault.kind === 'hang' ? measureHangs(fault) : measureLasting(fault))
 // The victim leads again, so that the check reads its copy of the records.
 await traffic.during(reinstateVictim)
 log(`none of ${await traffic.check(client)} records is lost`)
 await cluster.close()
 process.stdout.write(JSON.stringify(sample), () => process.exit())
+
+/** A JVM compiles after a number of calls, so it gets much more traffic than the measurement has. */
+async function warmUpTurn(): Promise<Sample> {
+  const [compilerSeconds, cpuBefore] = [meterCompiler(cluster.pids), cpuSecondsOf(cluster.pids)]
+  await traffic.during(() => sleep(plan.warmUpMs), compilerSeconds ? jvmWarmUpSpeed : warmUpSpeed)
+  const cpuSeconds = cpuSecondsOf(cluster.pids) - cpuBefore
+  return compilerSeconds ? { [diagnostics.compilerPercent]: (100 * compilerSeconds()) / cpuSeconds } : {}
+}
 
 async function findVictimsGroup(): Promise<string> {
   for (let number = 0; number < groupsTriedMax; number++) {
