@@ -14,6 +14,8 @@ import { Survey, type SurveyedSegment } from './survey.ts'
 export interface ClosedLogOptions
   extends Pick<LogContext, 'disk' | 'clock' | 'files' | 'directory' | 'onEvent'> {
   readonly walFiles: Pick<WalFiles, 'recordsOf'>
+  /** The leader that a recreated start of an epoch names. It matters only if the control log is written. */
+  readonly member?: number
 }
 
 /** Completes interrupted swaps of segments, and then lends the log to `work`. @throws Faulted */
@@ -73,8 +75,8 @@ export class ClosedLog {
   /** @param offset segments that end below it are left out */
   survey(offset = 0): Promise<SurveyedSegment[]> {
     const durable = this.clean ?? this.recoveryPoint?.durable ?? { offset: 0, position: 0 }
-    const survey = new Survey({ ...this.#options, controlLog: this.controlLog, durable })
-    const { disk, directory } = this.#options
+    const { disk, directory, member = 0 } = this.#options
+    const survey = new Survey({ ...this.#options, member, controlLog: this.controlLog, durable })
     const files = this.fileNames.length === 0 ? [] : segmentFiles(disk, directory)
     return survey.segments(files.filter(({ nextBaseOffset = Infinity }) => nextBaseOffset >= offset))
   }

@@ -1,6 +1,6 @@
 /** What a start does with the batches of the write-ahead log when the segments that they continue are damaged. */
 import t from 'tap'
-import { segmentPath } from '../../../src/log/files/names.ts'
+import { journalName, segmentPath } from '../../../src/log/files/names.ts'
 import type { TailKeeper } from '../../../src/log/recovery/doubtful-tail.ts'
 import { planSalvage, salvageLog } from '../../../src/log/recovery/salvage.ts'
 import { restoreTail } from '../../../src/log/recovery/wal-restore.ts'
@@ -207,6 +207,17 @@ t.test('a log that is moved aside gets the batches of a missing newest segment',
   store.bench.mount.remove(segmentPath(store.first.directory, 16))
   await restoreTail(await salvageOptions(store))
   t.strictSame(filesOf(store, '.log'), [0, 8, 18])
+})
+
+t.test('a log that is moved aside gets its newest batches without its control log', async (t) => {
+  const { store } = await killedWithThreeSegments()
+  const { directory } = store.first
+  store.bench.mount.remove(`${directory}/${journalName}`)
+  store.bench.disk.damage(segmentPath(directory, 16), (bytes) => bytes.subarray(0, batch.batchSize(bytes, 0)))
+  const { member: _, ...options } = await salvageOptions(store)
+  await restoreTail(options)
+  const segment = store.bench.disk.bytesOf(segmentPath(directory, 16))
+  t.equal(batch.baseOffset(segment, batch.batchSize(segment, 0)), 18)
 })
 
 t.test('a repair sets the batches aside if no control log confirms them', async (t) => {
