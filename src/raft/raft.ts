@@ -115,6 +115,10 @@ export class Raft<Entries> {
   get isMembershipCommitted(): boolean {
     return this.membership.position < this.highWatermark
   }
+  /** Whether this member is a voter, or a truncation could make it one again. Only then does it campaign. */
+  get mayBeVoter(): boolean {
+    return this.#state.memberships.mayCampaign(this.#state.id, this.highWatermark)
+  }
   /** Whether this voter may not campaign, because it has lost its log and has not caught up with a leader yet. */
   get isNonElectable(): boolean {
     return this.#state.isNonElectable

@@ -129,6 +129,9 @@ export class QuorumMember implements Replica, HostedMember {
   get isMembershipCommitted(): boolean {
     return this.#raft.isMembershipCommitted
   }
+  get mayBeVoter(): boolean {
+    return this.#raft.mayBeVoter
+  }
   get isSingleVoter(): boolean {
     return isSingleVoter(this.membership, this.member) && !this.isNonElectable
   }

@@ -31,6 +31,8 @@ export interface Replica {
   /** The newest membership in the log, committed or not. Its ids are members. */
   readonly membership: Membership
   readonly isMembershipCommitted: boolean
+  /** See `Raft.mayBeVoter`. */
+  readonly mayBeVoter: boolean
   /** Whether this voter is barred from becoming leader. A voter that has lost its log is barred until it catches up. */
   readonly isNonElectable: boolean
   /** See `RaftOptions.isInDoubt`. */

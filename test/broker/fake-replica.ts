@@ -18,6 +18,7 @@ export class FakeReplica implements Replica {
   readonly member = 1
   readonly membership = { voters: [1], outgoing: [], revision: 0 }
   readonly isMembershipCommitted = true
+  readonly mayBeVoter = true
   readonly isNonElectable = false
   readonly isInDoubt = false
   readonly voteFile = { path: '/fake/vote', isIntact: async () => true, storeAgain: async () => true }

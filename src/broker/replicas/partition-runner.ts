@@ -181,12 +181,11 @@ export class PartitionRunner {
       if (replica?.isNonElectable === true && this.files.hasDiverged(replica.member))
         copies.push({ ...withoutLog(replica.member), mayVote: true })
       if (replica?.isNonElectable === false) {
-        const { member, membership, isMembershipCommitted, log } = replica
-        const mayCampaign = isVoter(membership, member) || !isMembershipCommitted
+        const { member, membership, mayBeVoter, log } = replica
         copies.push({
           ...membership,
           member,
-          mayCampaign,
+          mayCampaign: mayBeVoter,
           mayVote: true,
           lastEpoch: log.lastEpoch,
           endPosition: log.endPosition,

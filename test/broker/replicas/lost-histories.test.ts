@@ -401,6 +401,24 @@ void t.test('a replica continues alone when the other voters of its log have bee
   }),
 )
 
+void t.test('a new replica that does not vote yet continues when its source has no copy', (t) =>
+  SimulatedCluster.run({ brokers: 4, controllers: 1 }, async (cluster) => {
+    await begin(cluster)
+    await cluster.reassign('orders', [1])
+    await cluster.pass(1000)
+    const older = snapshot(cluster, 2)
+    await cluster.reassign('orders', [2])
+    await cluster.pass(1000)
+    cluster.machine(4).kill()
+    await cluster.startReassignment('orders', [2, 3, 4])
+    await cluster.pass(500)
+    await restore(cluster, older, 1, 3)
+    await cluster.start()
+    await cluster.until(() => cluster.eventsOf(3, 'partition.stranded').length > 0)
+    await assertRebuilt(t, cluster, ['0 early'])
+  }),
+)
+
 void t.test('one of two replicas that is restored to before a move does not continue alone', (t) =>
   SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
     await begin(cluster)
