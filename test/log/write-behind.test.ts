@@ -224,6 +224,24 @@ t.test('the disk space of batches in memory is not given to others', async (t) =
   t.not(store.first.log.writeStall, null, 'the four batches of both logs have used the allowance')
 })
 
+t.test('batches in memory that exceed their own allowance do not stall a more urgent log', async (t) => {
+  const store = new Store({ partitions: 2, ringBytes: mebibyte })
+  const [topic, coordinator] = store.partitions as [Partition, Partition]
+  const allowed = { progress: Infinity, coordinator: Infinity }
+  store.bench.space = fixedSpace({ progress: () => allowed.progress, coordinator: () => allowed.coordinator })
+  await store.start([topic])
+  store.openOptions = { purpose: 'coordinator' }
+  await store.open(coordinator)
+  for (const partition of store.partitions) partition.epoch()
+  await store.rounds(1)
+  const batchBytes = topic.log.sizeBytes
+  await store.rounds(10, [topic])
+  Object.assign(allowed, { progress: batchBytes, coordinator: 3 * batchBytes })
+  await t.resolves(store.rounds(2, [coordinator]))
+  allowed.coordinator = batchBytes
+  await t.rejects(store.rounds(1, [coordinator]), /reserved for deletions/)
+})
+
 t.test('a full disk that refuses a block of the index does not interrupt a write', async (t) => {
   const store = await prepared()
   store.fault = ({ kind, path }) =>

@@ -213,12 +213,17 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
   get followsUnsyncedControlEntry(): boolean {
     return this.#next.followsControlEntry && this.#parts.controlLog.blocksBatches
   }
-  /** Whether the disk has space for the next write and all unflushed batches. A write waits until this is true. */
+  /**
+   * Whether the disk has space for the next write and all unflushed batches. Those of topics cannot take more than their
+   * own allowance, so they never hold up a coordinator. A write waits until this is true.
+   */
   get hasDiskSpace(): boolean {
     const { purpose, space } = this.#parts.context
+    if (space === undefined) return true
+    const leftBytes = space.allowance(purpose) - this.#next.bytes
     return (
-      space === undefined ||
-      space.allowance(purpose) >= this.#next.bytes + (this.#flusher?.unflushedBytes ?? 0)
+      leftBytes >= (this.#flusher?.unflushedBytes ?? 0) ||
+      leftBytes >= this.#unflushedBytes + space.allowance('progress')
     )
   }
   get hasSeveralBatches(): boolean {

@@ -90,7 +90,7 @@ export class Store {
   fault: (operation: DiskOperation) => DiskFault | undefined = () => undefined
   walReads = 0
   isEnabled = true
-  openOptions: Pick<OpenLogOptions, 'allowsHoles' | 'tailKeeper'> = {}
+  openOptions: Pick<OpenLogOptions, 'allowsHoles' | 'tailKeeper' | 'purpose'> = {}
   readonly #fileBytes: number
   readonly #ringBytes: number
   #walFiles!: WalFiles
