@@ -279,6 +279,10 @@ export class Machine {
     }
   }
 
+  get hasHungDisk(): boolean {
+    return this.#hang !== null
+  }
+
   #blockProcess(limitMs: number): void {
     if (this.isPaused) return
     let blocked = this.#process

@@ -101,6 +101,7 @@ export class RetentionBounds {
     const isReachable = (nodeId: number): boolean =>
       replicas.has(nodeId) &&
       !cluster.machine(nodeId).isPaused &&
+      !cluster.machine(nodeId).hasHungDisk &&
       (cluster.machines.length === 1 || cluster.isolatedForMs(nodeId) === 0)
     for (const { nodeId } of cluster.machines) if (!isReachable(nodeId)) excuse(`${nodeId} replica offline`)
     const voters = leader?.voters ?? []
