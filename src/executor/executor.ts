@@ -493,7 +493,7 @@ export class Executor<
 
   #maybeTakeImage(): void {
     const isServing = this.#phase === 'serving'
-    const isDue = this.#images.isDue && (isServing || this.#phase === 'following')
+    const isDue = this.#images.isDue && (isServing || this.#phase === 'following') && !this.#state.isBehindLog
     // An image can cease to be due while commands are held for it, as when a shortage of disk space ends.
     if (!isDue && !this.#isHolding) return
     if (isDue && isServing && (this.#isAhead || this.#batch !== null)) {

@@ -45,6 +45,8 @@ export class MachineState<State, Change> {
   readonly #waiting = new Set<Waiter>()
   #applied = 0
   #notified = 0
+  /** The log's `resets` when the state was loaded. */
+  #resets: number
 
   constructor(
     machine: ReplayedMachine<State, Change>,
@@ -53,6 +55,7 @@ export class MachineState<State, Change> {
   ) {
     this.#machine = machine
     this.#log = replica.log
+    this.#resets = replica.log.resets
     this.#images = replica.maintenance.images
     this.#follower = follower
     this.value = machine.empty()
@@ -63,9 +66,12 @@ export class MachineState<State, Change> {
     return this.#applied
   }
 
-  /** Whether the log was replaced and begins above `applied`, so that only an image can advance the state. */
+  /**
+   * Whether the log was replaced, so that only an image can advance the state. After a restore, the new log may begin
+   * exactly at `applied`, and follow different changes.
+   */
   get isBehindLog(): boolean {
-    return this.#applied < this.#log.start
+    return this.#applied < this.#log.start || this.#resets !== this.#log.resets
   }
 
   onApplied(listener: (change: Change, state: Readonly<State>) => void): () => void {
@@ -79,7 +85,7 @@ export class MachineState<State, Change> {
    * @throws Faulted
    */
   *load(): Steps<number> {
-    const { start, end, directory } = this.#log
+    const { start, end, directory, resets } = this.#log
     const image = this.#images.newest()
     // An image may lie above the end of the log, when a crash came between installing it and replacing the log. Its
     // content is committed, so it is used.
@@ -98,7 +104,9 @@ export class MachineState<State, Change> {
       this.value = codec.decodeInSteps ? yield* codec.decodeInSteps(image.image) : codec.decode(image.image)
     }
     this.#applied = offset
-    if (offset > this.#notified) {
+    const isReplaced = resets !== this.#resets
+    this.#resets = resets
+    if (offset > this.#notified || isReplaced) {
       this.#notified = offset
       this.#follower?.replace(this.value)
       this.#resolveWaiting()

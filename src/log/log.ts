@@ -92,6 +92,8 @@ export interface LogView {
   /** Size of the batches that are not in the file of their segment yet. */
   readonly unwrittenBytes: number
   readonly lastEpoch: number
+  /** How often `reset` has replaced the log since it was opened. */
+  readonly resets: number
   readonly fault: Faulted | null
   /** The offsets of the batches that are known to be damaged, in ascending order, without the deleted ones. */
   readonly damage: readonly DamagedRange[]

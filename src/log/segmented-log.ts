@@ -154,6 +154,7 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
   readonly producers: Producers
   readonly swap: SegmentSwap
   readonly writer: LogWriter
+  resets = 0
   onWritten: () => void = () => {}
   onCorruption: (fault: Faulted) => void = () => {}
   readonly #parts: LogParts
@@ -424,6 +425,7 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
     if (image !== undefined)
       await diskQueue.enqueue(() => diskQueue.complete(() => this.images.write(offset, epoch, image)))
     await this.writer.reset(start)
+    this.resets++
   }
 
   read(offset: number, limits: face.FetchLimits): face.ReadBatches | Promise<face.ReadBatches> {

@@ -7,6 +7,7 @@ import { brokerOf, formatMember } from '../base/member.ts'
 import { decodeManifestState } from '../log/state/manifest-format.ts'
 import type { InstallRequest } from '../raft/message.ts'
 import type { ChunkRequest } from '../raft/ready.ts'
+import { divergedFault } from './diverged.ts'
 import { ImageReceiver, ImageSender } from './image-transfer.ts'
 import { deletablePosition } from './log-trimmer.ts'
 import type { MemberContext } from './member-context.ts'
@@ -38,8 +39,14 @@ export class Installer {
   }
 
   receiveChunk(request: InstallRequest): void {
-    const { epoch, leaderId, isInstalling } = this.#context.raft
+    const { raft, log, hasMachine } = this.#context
+    const { epoch, leaderId, isInstalling } = raft
     if (isInstalling) return
+    // Raft compares positions, and a new history may have more of them for fewer changes. A state cannot go back.
+    if (hasMachine && request.offset < log.offsetAt(raft.highWatermark)) {
+      this.#context.fail(divergedFault(this.#context, { leaderId, position: 0, isConflict: true }))
+      return
+    }
     const { position, size } = request
     const outcome = this.#receiver.receive(request)
     const { received } = this.#receiver

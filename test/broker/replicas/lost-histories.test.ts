@@ -432,6 +432,47 @@ void t.test('one of two replicas that is restored to before a move does not cont
   }),
 )
 
+void t.test('an image of a new history replaces a state that has as many changes', (t) =>
+  SimulatedCluster.run({ brokers: 2, controllers: 1, settings: { imageChangesMax: 1 } }, async (cluster) => {
+    await cluster.start()
+    await cluster.pass(1000)
+    const older = snapshot(cluster, 1)
+    await cluster.createTopic('lost', 1)
+    await cluster.pass(1000)
+    await restore(cluster, older, 2)
+    await cluster.start(1)
+    await cluster.pass(1000)
+    await cluster.start(2)
+    await cluster.pass(3000)
+    t.strictSame(await topicsOf(cluster, 2), [])
+  }),
+)
+
+void t.test('an image of a new history with fewer changes and more elections replaces a state', (t) =>
+  SimulatedCluster.run({ brokers: 4, controllers: 3, settings: { imageChangesMax: 1 } }, async (cluster) => {
+    const controllers = [1, 2, 3]
+    await cluster.start()
+    await cluster.pass(1000)
+    const older = snapshot(cluster, ...controllers)
+    for (const topic of 'abcde') await cluster.createTopic(topic, 1)
+    await cluster.pass(1000)
+    await restore(cluster, older, 4)
+    await cluster.start(...controllers)
+    for (let elections = 0; elections < 8; elections++) {
+      const { leader } = await cluster.withClient((client) => client.admin().describeQuorum(), controllers)
+      cluster.machine(leader).pause()
+      await cluster.pass(5000)
+      cluster.machine(leader).resume()
+      await cluster.pass(1000)
+    }
+    await cluster.createTopic('since', 1)
+    await cluster.pass(1000)
+    await cluster.start(4)
+    await cluster.pass(3000)
+    t.strictSame(await topicsOf(cluster, 4), ['since'])
+  }),
+)
+
 void t.test('a coordinator forgets the commits of a lost history', (t) =>
   SimulatedCluster.run({ brokers: 3, settings: { 'offsets.topic.num.partitions': 1 } }, async (cluster) => {
     const commit = (offset: number) =>
