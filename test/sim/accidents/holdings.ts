@@ -66,14 +66,17 @@ function originalFrom({ mount: disk }: Machine, directory: string, batches: read
   return from
 }
 
-/** Returns the batches that have not reached the segments yet. The write-ahead log may also have truncated ones. */
+/** Returns the batches that continue the segments. The write-ahead log also has truncated ones, and those of deleted logs. */
 function tailOf(log: LogView, inSegments: readonly Buffer[], inWal: readonly Buffer[]): Buffer[] {
-  const last = inSegments.at(-1)
-  const from = last === undefined ? log.start : batch.nextOffset(last, 0)
   const newest = new Map(inWal.map((bytes) => [batch.baseOffset(bytes, 0), bytes]))
-  return [...newest]
-    .filter(([at, bytes]) => at >= from && at < log.end && batch.leaderEpoch(bytes, 0) === log.epochOf(at))
-    .map(([, bytes]) => bytes)
+  const tail: Buffer[] = []
+  for (let last = inSegments.at(-1); last !== undefined; ) {
+    const offset = batch.nextOffset(last, 0)
+    last = offset < log.end ? newest.get(offset) : undefined
+    if (last === undefined || batch.leaderEpoch(last, 0) !== log.epochOf(offset)) break
+    tail.push(last)
+  }
+  return tail
 }
 
 /** The reads of this file are synchronous, so that a running broker changes nothing meanwhile. */
