@@ -24,6 +24,10 @@ export class Recorder {
   readonly refusedForGood = new Set<string>()
   /** The epochs whose leader served reads while full disks kept it from committing, as '<quorum> <epoch>'. */
   readonly readOnlyEpochs = new Set<string>()
+  /** See `History.earlyStarts`. */
+  readonly earlyStarts = new Set<string>()
+  /** By '<topic>-<partition>': the name of its quorum. */
+  readonly quorumNames = new Map<string, string>()
   /** The partitions that have lost a majority of their disks, and so may have lost committed records. */
   readonly startedOver = new Set<string>()
   readonly policies = new Map<string, Policy>()
@@ -114,8 +118,8 @@ export class Recorder {
   }
 
   history(): History {
-    const { operations, disruptions, unsynced, policies, copies, repeatable } = this
-    return { operations, disruptions, unsynced, policies, copies, repeatable }
+    const { operations, disruptions, unsynced, policies, copies, repeatable, earlyStarts } = this
+    return { operations, disruptions, unsynced, policies, copies, repeatable, earlyStarts }
   }
 }
 

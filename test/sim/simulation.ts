@@ -180,7 +180,7 @@ class Simulation {
       hosts: cluster.net,
       isStopping: false,
       partitions: partitionsOf(plan),
-      quorumNames: new Map(),
+      quorumNames: recorder.quorumNames,
       checkServed: (key, batch) => {
         if (recorder.unsynced.has(key)) return
         stateChecker.disks.served(this.#context.quorumNames.get(key) ?? key, batch, losesReplicas(plan))

@@ -349,6 +349,7 @@ export class StateChecker {
     quorum.members.set(raft.id, now)
     quorum.latest.set(node, now)
     if (member.isReadOnly) this.#noteReadOnly(`${name} ${now.epoch}`)
+    if (now.logStart > (before?.logStart ?? Infinity)) this.#noteEarlyStart(member, raft)
     if (before?.member === member && !quorum.isUnsynced)
       for (const violation of regressions(now, before)) violate(violation)
     if (this.isRolledBack) {
@@ -383,6 +384,16 @@ export class StateChecker {
     if (now.committed > (before?.committed ?? now.committed)) {
       this.#checkCommit(quorum, now, before, violate)
     }
+  }
+
+  /** Without a majority that has space, a deletion takes effect before its commit (docs/reference/operations.md). */
+  #noteEarlyStart({ name, log, space }: QuorumMember, raft: Raft<LogEntries>): void {
+    const isUncommitted = log
+      .controlEntriesBetween(raft.highWatermark, log.endPosition)
+      .some(({ controlEntry }) => controlEntry.kind === 'logStart' && controlEntry.offset === log.start)
+    if (!space.isShort || !isUncommitted) return
+    for (const [key, quorum] of this.#recorder.quorumNames)
+      if (quorum === name) this.#recorder.earlyStarts.add(`${key} ${log.start}`)
   }
 
   #noteReadOnly(epoch: string): void {

@@ -158,6 +158,10 @@ export const examples: readonly Example[] = [
   example('the high watermark falls', 'p send a @0\nc poll 0:a hw=1\nc poll hw=0', 'hw-regress'),
   example('another reader is told less', 'c poll hw=5\nd poll hw=4'),
   example('two polls of one reader overlap', '[1,9] c poll hw=5\n[2,8] c poll hw=4'),
+  example(
+    'an uncommitted start falls',
+    'policy ms=0\nearly start=3\nc poll hw=9 start=3\nc poll hw=9 start=2',
+  ),
   example('the start falls', 'policy ms=0\nc poll hw=9 start=3\nc poll hw=9 start=2', 'hw-regress'),
   example(
     'ListOffsets falls behind a Fetch',

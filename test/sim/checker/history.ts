@@ -129,6 +129,8 @@ export interface History {
   readonly copies: readonly Copy[]
   /** The values that were retried for so long that brokers may have forgotten their producer. */
   readonly repeatable?: ReadonlySet<string>
+  /** The log starts that full replicas have adopted before their commit, as '<key> <offset>'. A failover may undo them. */
+  readonly earlyStarts?: ReadonlySet<string>
 }
 
 export type AnomalyKind =

@@ -17,7 +17,10 @@ export function* watermarkRegressions({ operations, history }: HistoryIndex): Ge
     else if (operation.kind === 'bound') told.push(ofBound(operation))
   }
   for (const same of groupBy(told, ({ key, process, what }) => `${key} ${process} ${what}`).values()) {
-    for (const { reader, known } of regressions(same, same)) {
+    const lasting = same.filter(
+      ({ key, what, value }) => what !== 'log start' || history.earlyStarts?.has(`${key} ${value}`) !== true,
+    )
+    for (const { reader, known } of regressions(lasting, same)) {
       yield anomaly(
         'hw-regress',
         reader.key,
