@@ -118,8 +118,8 @@ export class Recorder {
   }
 
   history(): History {
-    const { operations, disruptions, unsynced, policies, copies, repeatable, earlyStarts } = this
-    return { operations, disruptions, unsynced, policies, copies, repeatable, earlyStarts }
+    const { operations, disruptions, unsynced, policies, copies, repeatable, earlyStarts, startedOver } = this
+    return { operations, disruptions, unsynced, policies, copies, repeatable, earlyStarts, startedOver }
   }
 }
 

@@ -11,17 +11,17 @@ export function* replicaDifferences({ history }: HistoryIndex): Generator<Anomal
     if (first === undefined) continue
     const bound = Math.min(...copies.map(({ highWatermark }) => highWatermark))
     for (const other of others) {
-      const offset = differenceBelow(bound, first, other)
+      const offset = differenceBelow(bound, first, other, history.startedOver?.has(key) === true)
       if (offset !== null)
         yield anomaly('replica-equal', key, `${first.node} and ${other.node} differ at ${offset}`)
     }
   }
 }
 
-function differenceBelow(bound: number, a: Copy, b: Copy): number | null {
+function differenceBelow(bound: number, a: Copy, b: Copy, mayHaveGaps: boolean): number | null {
   for (let offset = Math.max(a.start, b.start); offset < bound; offset++) {
     const left = a.records.get(offset)
-    if (left === undefined || left !== b.records.get(offset)) return offset
+    if ((left === undefined && !mayHaveGaps) || left !== b.records.get(offset)) return offset
   }
   return null
 }

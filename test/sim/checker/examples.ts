@@ -176,6 +176,10 @@ export const examples: readonly Example[] = [
   example('the end of acks=1 may follow later', 'p send a @0 acks=1\nc latest 0'),
   // -- holes
   example('a hole in the end', 'p send a @0\np send c @2\nc poll 0:a 2:c final', 'offset-hole'),
+  example(
+    'a gap after an accepted loss',
+    'loss\np send c @2\nc poll 2:c final\ncopy n1 2:c hw=3\ncopy n2 2:c hw=3',
+  ),
   example('the last one cannot be read', 'p send a @0\nc poll 0:a hw=2 final', 'offset-hole'),
   example('dense in several polls', 'p send a @0\np send b @1\nc poll 0:a hw=2 final\nc poll 1:b hw=2 final'),
   example('dense from the start on', 'policy ms=0\np send a @0\np send b @1\nc poll 1:b start=1 hw=2 final'),

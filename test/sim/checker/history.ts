@@ -131,6 +131,8 @@ export interface History {
   readonly repeatable?: ReadonlySet<string>
   /** The log starts that full replicas have adopted before their commit, as '<key> <offset>'. A failover may undo them. */
   readonly earlyStarts?: ReadonlySet<string>
+  /** The keys of which an operator has accepted a loss. Empty batches may replace their records. */
+  readonly startedOver?: ReadonlySet<string>
 }
 
 export type AnomalyKind =

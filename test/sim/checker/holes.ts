@@ -2,9 +2,9 @@
 import type { Anomaly } from './history.ts'
 import { anomaly, type HistoryIndex } from './history-index.ts'
 
-export function* offsetHoles({ keys }: HistoryIndex): Generator<Anomaly> {
+export function* offsetHoles({ keys, history }: HistoryIndex): Generator<Anomaly> {
   for (const { key, final } of keys.values()) {
-    if (final === null) continue
+    if (final === null || history.startedOver?.has(key) === true) continue
     for (let offset = final.start; offset < final.highWatermark; offset++) {
       if (final.offsets.has(offset)) continue
       yield anomaly('offset-hole', key, `nothing at ${offset}, log [${final.start}, ${final.highWatermark})`)

@@ -12,7 +12,8 @@
  *     power                        a loss of power
  *     policy ms=10 bytes=100 record=10 jumped=0
  *     unsynced
- *     early start=3
+ *     early start=3                a log start that is not committed
+ *     loss                         an operator has accepted one
  *     copy n1 0:a 1:b hw=2 start=0
  *
  * Everything concerns the key k unless a line has `key=x`. One step of the sequence takes 100 ms.
@@ -71,6 +72,7 @@ export function historyOf(text: string): History {
   const policies = new Map<string, Policy>()
   const unsynced = new Set<string>()
   const earlyStarts = new Set<string>()
+  const startedOver = new Set<string>()
   const copies: Copy[] = []
   let clock = 0
   for (const words of text
@@ -86,6 +88,7 @@ export function historyOf(text: string): History {
     if (process === 'power') disruptions.push(began)
     else if (process === 'unsynced') unsynced.add(key)
     else if (process === 'early') earlyStarts.add(`${key} ${line.number('start', 0)}`)
+    else if (process === 'loss') startedOver.add(key)
     else if (process === 'policy') policies.set(key, policyOf(line))
     else if (process === 'copy') {
       const [start, highWatermark] = [line.number('start', 0), line.number('hw', 0)]
@@ -95,7 +98,7 @@ export function historyOf(text: string): History {
       operations.push(operationOf(verb, argument, line, timed))
     }
   }
-  return { operations, disruptions, policies, unsynced, earlyStarts, copies }
+  return { operations, disruptions, policies, unsynced, earlyStarts, startedOver, copies }
 }
 
 function policyOf(line: Line): Policy {
