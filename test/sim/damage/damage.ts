@@ -29,8 +29,9 @@ export async function damageLeader(
   const random = context.random.fork('damage')
   const tp = context.partitions[0] as TopicPartition
   const quorum = context.quorumNames.get(partitionName(tp)) ?? ''
+  const leaderOrProblem = () => stateChecker.openReplica(quorum, stateChecker.leaderOf(quorum)?.node ?? -1)
   const leader = (): QuorumMember => {
-    const replica = stateChecker.openReplica(quorum, stateChecker.leaderOf(quorum)?.node ?? -1)
+    const replica = leaderOrProblem()
     if (typeof replica === 'string') throw new Error(`the leader ${replica}`)
     return replica.member
   }
@@ -86,7 +87,9 @@ export async function damageLeader(
   const notRepaired = async (): Promise<string | null> => {
     if (stateChecker.intactVotersOf(quorum)?.length !== replicas) return 'a replica does not vote'
     if (disk.find(path) !== null && !disk.bytesOf(path).equals(intact)) return 'the segment is still damaged'
-    const replaced = voters.filter((voter) => !leader().membership.voters.includes(voter))
+    const replica = leaderOrProblem()
+    if (typeof replica === 'string') return `the leader ${replica}`
+    const replaced = voters.filter((voter) => !replica.member.membership.voters.includes(voter))
     return haveSameMembers(replaced, hasOldPeers ? [victim, ...lost] : lost)
       ? null
       : `the replaced members are [${replaced.join(' ')}]`
