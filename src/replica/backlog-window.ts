@@ -35,7 +35,7 @@ export class BacklogWindow {
   acquire(claim: Claim, bytes: number): boolean {
     if (this.#grants.has(claim)) return true
     this.#line.set(claim, bytes)
-    this.#advance()
+    this.#advance(claim)
     return this.#grants.has(claim)
   }
 
@@ -64,7 +64,8 @@ export class BacklogWindow {
     this.#grants.delete(claim)
   }
 
-  #advance(): void {
+  /** @param asking is not woken, or a read that fails at once would be repeated in every turn of the event loop */
+  #advance(asking?: Claim): void {
     const nowMs = this.#clock.monotonic()
     for (const [claim, { endMs }] of this.#grants) {
       if (endMs > nowMs) break
@@ -73,7 +74,7 @@ export class BacklogWindow {
     for (const [claim, bytes] of this.#line) {
       if (this.#freeBytes <= 0) break
       this.#line.delete(claim)
-      if (!claim.wake()) continue
+      if (claim !== asking && !claim.wake()) continue
       this.#freeBytes -= bytes
       this.#grants.set(claim, { bytes, endMs: nowMs + claimMs })
     }

@@ -21,7 +21,7 @@ t.test('claims are granted in order, except those that have left or closed', asy
   t.notOk(window.acquire(b, 10), 'asking again keeps the place in the line')
   window.release(left)
   window.release(a)
-  t.strictSame(woken, ['a', 'b'])
+  t.strictSame(woken, ['b'], 'a claim that is granted at once is not woken')
   window.resize(b, 1)
   t.ok(window.acquire(c, 10), 'a short read returns the rest')
 })
@@ -32,7 +32,7 @@ t.test('a claim that is never released lapses, and its late release frees nothin
   clock.nowMs = claimMs
   t.ok(window.acquire(next, 10))
   window.release(stuck)
-  t.strictSame(woken, ['stuck', 'next'])
+  t.strictSame(woken, [], 'the last claim still waits')
 })
 
 /** Broker 1 leads 20 partitions, and broker 3 has missed their 10 batches each. A window holds four batches. */
