@@ -107,9 +107,7 @@ export class Phases {
    */
   async converge(): Promise<void> {
     const { stateChecker } = this.#cluster
-    this.#injector.isHealed = true
-    this.#cluster.store?.heal()
-    await this.allServe()
+    await this.heal()
     await this.eventually('convergence', async () =>
       stateChecker.notConverged((node) => this.#cluster.machine(node).isUp),
     )
@@ -121,6 +119,13 @@ export class Phases {
       return offline === undefined ? null : `${offline.topic}-${offline.partition} has none`
     })
     client.close()
+  }
+
+  /** Ends the faults that are still in force, and waits for all brokers. */
+  async heal(): Promise<void> {
+    this.#injector.isHealed = true
+    this.#cluster.store?.heal()
+    await this.allServe()
   }
 
   async allServe(): Promise<void> {

@@ -44,7 +44,7 @@ import { Injector } from './injector.ts'
 import { BacklogWorkload } from './jobs/backlog.ts'
 import { MaintenanceWorkload } from './jobs/maintenance.ts'
 import { restoreQueue } from './jobs/restore.ts'
-import { OnCall } from './life-cycle/on-call.ts'
+import { OnCall, resolveDoubts } from './life-cycle/on-call.ts'
 import { Phases } from './phases.ts'
 import { type Plan, planOf } from './plan.ts'
 import { Recorder } from './recorder.ts'
@@ -274,6 +274,7 @@ class Simulation {
     await this.#phases.liveness()
     await Promise.all(workloads)
     this.#enter('convergence')
+    if (this.#plan.isLifeCycle !== true) await resolveDoubts(parts)
     await this.#phases.converge()
     // A restart would hide what is wrong only in memory.
     await this.#phases.checkReplicas(checks)

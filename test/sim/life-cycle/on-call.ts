@@ -46,6 +46,21 @@ const patienceTimeouts = 10
 const pollMs = 200
 const waitMsMax = 40_000
 
+/**
+ * Plays the operator in a run that otherwise needs none. A power loss can leave a replica in doubt, and its election then
+ * waits for the replica that has lost files (docs/reference/recovery.md, "A doubtful tail").
+ */
+export async function resolveDoubts(options: OnCallOptions): Promise<void> {
+  const { cluster, injector, phases } = options
+  const { victim } = injector.remover
+  if (victim === null) return
+  await phases.heal()
+  const replicas = cluster.machines.flatMap(({ nodeId }) => cluster.stateChecker.replicasOn(nodeId))
+  const inDoubt = replicas.filter(({ member }) => member.isOpen && member.isInDoubt)
+  for (const { member } of inDoubt) injector.losses.addReplica(member.name, victim)
+  if (inDoubt.length > 0) await new OnCall({ ...options, expectsAllRecords: true }).run()
+}
+
 export class OnCall {
   readonly promised = new PromisedRecords({ hasRetention: true })
   readonly #options: OnCallOptions
