@@ -173,8 +173,10 @@ export class Accident {
     const { context, cluster, injector, phases } = this.#options
     const { aftershocks } = this.#plan
     await phases.allServe()
+    // A drill changes only the addresses of the controllers. Its metadata still has those of the other brokers.
+    const reachesOriginals = !isDrill || context.plan.voters.length < context.plan.brokers.length
     // While its original is down or cut off, nobody can tell a clone from a broker that was restored on a new machine.
-    const mayTakeOver = !isDrill && aftershocks.length > 0
+    const mayTakeOver = reachesOriginals && aftershocks.length > 0
     if (mayTakeOver) cluster.stateChecker.isRolledBack = true
     injector.expectsRefusals = mayTakeOver
     const clones: Machine[] = []
