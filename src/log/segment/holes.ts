@@ -130,7 +130,7 @@ export async function beginsBatch(
 ): Promise<boolean> {
   const next = await placeAfter(file, place)
   if (next === null || next.position > search.fileSize) return false
-  return (await intactRun(file, place, { ...search, fileSize: next.position })).count > 0
+  return (await intactRun(file, place, { ...search, fileSize: next.position })).headers > 0
 }
 
 /** Returns where the batch at `place` ends according to its header, which may be damaged; null if it is implausible. */
@@ -176,9 +176,13 @@ async function searchBytes(
 }
 
 /** Whether anything but a single base offset limits the offsets of a run. */
-async function isAnchored(file: Readable, { count, start, end }: Run, search: HoleSearch): Promise<boolean> {
+async function isAnchored(
+  file: Readable,
+  { headers, start, end }: Run,
+  search: HoleSearch,
+): Promise<boolean> {
   const { endOffset, durableOffset } = search
-  if (count > 1 || endOffset < Infinity) return true
+  if (headers > 1 || endOffset < Infinity) return true
   return start.offset === durableOffset || end.offset === durableOffset || (await leadsToItsOffset(file, end))
 }
 
@@ -190,6 +194,8 @@ async function* runsAfter(
 ): AsyncGenerator<Run, void> {
   const { fileSize, endOffset, misplaced } = search
   const window = Buffer.allocUnsafe(Math.min(windowBytes, fileSize - from.position))
+  /** Where the last damaged batch with a plausible header ends. */
+  let predicted: OffsetPosition | null = null
   for (let start = from.position + 1; start + batch.batchHeaderSize <= fileSize; ) {
     const last =
       (await readAroundBadSectorsAsync(file, window.subarray(0, fileSize - start), start)) -
@@ -207,8 +213,12 @@ async function* runsAfter(
         (headerProblem(window, at, place.offset) ?? misplaced?.(window, at) ?? null) === null
       if (!isPlausible) continue
       const run = await intactRun(file, place, search)
-      if (run.count === 0) continue
-      yield run
+      if (run.headers === 0) {
+        predicted = await placeAfter(file, place)
+        continue
+      }
+      const isPredicted = predicted?.position === place.position && predicted.offset === place.offset
+      yield { ...run, headers: run.headers + Number(isPredicted) }
       at = run.end.position - start - 1
     }
     start += at
@@ -227,20 +237,21 @@ function offsetMaxAt(position: number, from: OffsetPosition, search: HoleSearch)
 
 /** Consecutive intact batches. */
 interface Run {
-  readonly count: number
+  /** How many headers agree on its offsets: its own, and that of a damaged batch which leads to it. */
+  readonly headers: number
   readonly start: OffsetPosition
   readonly end: OffsetPosition
   readonly lastEpoch: number
 }
 
 async function intactRun(file: Readable, from: OffsetPosition, search: HoleSearch): Promise<Run> {
-  let [count, lastEpoch] = [0, -1]
+  let [headers, lastEpoch] = [0, -1]
   const onBatch = (buffer: Buffer, at: number): void => {
-    count++
+    headers++
     lastEpoch = batch.leaderEpoch(buffer, at)
   }
   const { position, nextOffset } = await scanFile(file, { ...search, ...from, onBatch })
-  return { count, lastEpoch, start: from, end: { position, offset: nextOffset } }
+  return { headers, lastEpoch, start: from, end: { position, offset: nextOffset } }
 }
 
 /**
@@ -254,14 +265,16 @@ async function isConfirmed(
   search: HoleSearch,
   isContradicted: boolean,
 ): Promise<boolean> {
-  const { count, end } = run
+  const { headers, end } = run
   if (end.position === search.fileSize)
-    return count > 1 || end.offset === search.endOffset || (search.endOffset === Infinity && !isContradicted)
+    return (
+      headers > 1 || end.offset === search.endOffset || (search.endOffset === Infinity && !isContradicted)
+    )
   // In the copy of a doubtful tail, a torn write may follow the last batch of a segment.
-  if (count > 1 && end.offset === search.endOffset) return true
+  if (headers > 1 && end.offset === search.endOffset) return true
   if (await leadsToItsOffset(file, end)) return true
   const header = await headerAt(file, end.position)
-  return count > 1 && end.position + header.length <= search.fileSize && mayFollow(header, run)
+  return headers > 1 && end.position + header.length <= search.fileSize && mayFollow(header, run)
 }
 
 /**

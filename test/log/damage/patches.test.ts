@@ -256,6 +256,25 @@ t.test('a kept copy supplies the batches between a blank header and a torn write
   t.equal(batches.length, (endOffset - 2) * batch.batchSize(batchAt(2, 1), 0))
 })
 
+t.test('the header of a damaged batch confirms the offset of a lone one before a torn write', async (t) => {
+  for (const isShifted of [false, true]) {
+    const copy = await copyOf(await leaderWith(30))
+    const { endOffset } = copy.log.segmentSummaries[0]!
+    const { position } = placeOf(copy, endOffset - 1)
+    if (isShifted) flip(copy, endOffset - 2, 7, 0)
+    flip(copy, endOffset - 2)
+    const damagedFrom = placeOf(copy, endOffset - 3).position
+    await copy.log.close()
+    copy.bench.disk.damage(segmentPath(0), (bytes) =>
+      Buffer.concat([bytes.fill(0, 0, damagedFrom + batch.batchHeaderSize), Buffer.alloc(100, 0xa5)]),
+    )
+    const request = { ...range(endOffset - 1), bytesMax: 1 << 20 }
+    const { batches } = await readKeptPatch(copy.bench.mount, directory, request)
+    const intact = copy.bench.disk.bytesOf(segmentPath(0)).subarray(position, -100)
+    t.strictSame(batches, isShifted ? Buffer.alloc(0) : intact)
+  }
+})
+
 t.test('a lone batch whose own offset is damaged stays in the hole', async (t) => {
   const leader = await leaderWith(12)
   const { zeros, 'a low bit of the offset': lowBit } = headerDamages
