@@ -284,7 +284,7 @@ export type CompactionState = Pick<LogView, 'cleanOffset' | 'removalOffset'>
 /** The first batches that a peer has in a range, and what is needed to judge them. */
 export interface Patch extends CompactionState {
   readonly batches: Buffer
-  /** The epoch of the peer's last entry. For a replica that was set aside, that of its last compacted batch. */
+  /** The epoch of the peer's last entry. For a replica that was set aside, that of the last batch in a closed segment. */
   readonly lastEpoch: number
   /** The offset after that entry. The peer has removed values only in favor of records below it. */
   readonly historyEnd: number

@@ -4,7 +4,7 @@ import * as batch from '../../records/batch.ts'
 import { readEndTransactionMarker } from '../../records/end-transaction-marker.ts'
 import { readCleanerOffset } from '../compaction/cleaner-offset.ts'
 import { FilePool } from '../files/file-pool.ts'
-import { removalOffsetName } from '../files/names.ts'
+import { offsetsIn, removalOffsetName, segmentSuffixes, snapshotSuffix } from '../files/names.ts'
 import type { AbortedTransaction, Patch, PatchRequest } from '../log.ts'
 import type { LogFiles } from '../log-context.ts'
 import { type SegmentFile, segmentFiles } from '../recovery/dump.ts'
@@ -27,10 +27,13 @@ export async function readKeptPatch(disk: Disk, directory: string, request: Patc
   if (collector.batches.length === 0) return noPatch
   const log = { disk, directory, files: new FilePool({ disk, openMax: 2 }) }
   const cleanOffset = readCleanerOffset(log)
+  // Compaction may have read all closed segments, because a patch or an interrupted round leaves the clean offset too
+  // low. It never reads the active one, whose last batches may be uncommitted.
+  const historyEnd = Math.max(cleanOffset, endOfClosedSegments(disk.list(directory)))
   return {
     batches: Buffer.concat(collector.batches),
-    lastEpoch: epochInControlLog(log, cleanOffset - 1) ?? (await epochOf(disk, segments, cleanOffset - 1)),
-    historyEnd: cleanOffset,
+    lastEpoch: epochInControlLog(log, historyEnd - 1) ?? (await epochOf(disk, segments, historyEnd - 1)),
+    historyEnd,
     cleanOffset,
     removalOffset: readCleanerOffset(log, removalOffsetName),
     stableOffset: collector.stableOffset,
@@ -86,6 +89,12 @@ class PatchCollector {
     this.#open.delete(producerId)
     if (firstOffset !== undefined && !isCommit) this.aborted.push({ producerId, firstOffset })
   }
+}
+
+/** A roll writes a producer snapshot at once, but creates the next segment only with its first batch. */
+function endOfClosedSegments(fileNames: readonly string[]): number {
+  const lastOffset = (suffix: string): number => offsetsIn(fileNames, suffix).at(-1) ?? 0
+  return Math.max(lastOffset(segmentSuffixes.batches), lastOffset(snapshotSuffix))
 }
 
 /** Returns the segment that holds `offset`, and all later ones. */

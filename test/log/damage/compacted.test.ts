@@ -119,6 +119,20 @@ t.test('a replica that was set aside shows its history by its control log or by 
   }
 })
 
+t.test(
+  'a replica that was set aside supplies compacted batches after a patch has reset its clean offset',
+  async (t) => {
+    const origin = await withDeletedKey()
+    const [kept, damaged] = [await copyOf(origin.log), await copyOf(origin.log)]
+    await compact(kept, 0)
+    await kept.log.close()
+    writeCleanerOffset({ disk: kept.bench.mount, files: kept.bench.files, directory: kept.log.directory }, 0)
+    flip(damaged, 0)
+    t.match(await patchFromFiles(damaged, kept), { isUnavailable: false })
+    t.strictSame(await tableIn(damaged), { kept: '1' })
+  },
+)
+
 t.test('a replica that was set aside does not take a later marker for a damaged one', async (t) => {
   const origin = await withDeletedKey()
   transact(origin, 0, 'aborted', true)
@@ -306,6 +320,8 @@ t.test(
     await lost.log.close()
     writeCleanerOffset({ disk: lost.bench.mount, files: lost.bench.files, directory: lost.log.directory }, 1)
     flip(restored, 0)
-    t.match(await patch(restored.log, await lost.bench.open()), { bytes: 0, isUnavailable: true })
+    lost.log = await lost.bench.open()
+    t.match(await patch(restored.log, lost.log), { bytes: 0, isUnavailable: true })
+    t.match(await patchFromFiles(restored, lost), { bytes: 0, isUnavailable: true })
   },
 )
