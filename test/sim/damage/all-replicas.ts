@@ -1,8 +1,8 @@
 /**
  * Damages all replicas of the clients' topics at once, in waves and among other faults, but never the last intact copy of
- * a record. Every file must become intact and every record readable. An operator helps only where an election needs
- * a replica that cannot tell where its log ended. The later phases compare what clients read, and what each replica holds,
- * with what was written.
+ * a record. Every file must become intact and every record readable, unless no copy can be used (unusable-copies.ts). An
+ * operator helps only where an election needs a replica that cannot tell where its log ended. The later phases compare
+ * what clients read, and what each replica holds, with what was written.
  */
 import { verify } from '../../../src/log/recovery/verify.ts'
 import type { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
@@ -16,6 +16,7 @@ import { readBelow } from '../workloads/readers.ts'
 import { type DamageWavesPlan, lateCleanerBackoffMs } from './configs.ts'
 import { damageAt, Media, overlap, type StoredBatch } from './media.ts'
 import type { DamageParts } from './unfinished-replacements.ts'
+import { type ReplicaFiles, whyNoCopyIsUsable } from './unusable-copies.ts'
 
 interface LostReplica {
   readonly quorum: string
@@ -24,6 +25,8 @@ interface LostReplica {
 
 /** How long the clients continue after the last wave, which lets the scrubber find it under load. */
 const aftermathMs = 1200
+/** A hole that lasts this long will stay. It is less than the time after which any check reports it. */
+const repairMsMax = 25_000
 
 /** The path of a segment without its suffix, which its index and its copies share. */
 const stemOf = (path: string): string | undefined => /^.*\/\d{20}/.exec(path)?.[0]
@@ -84,8 +87,10 @@ export class DamageWaves {
       cluster.stateChecker.damagedEnds.add(quorum)
     }
     for (const fault of this.#plan.faults) if (fault.kind === 'wipeDisk') injector.losses.addDisk(fault.node)
+    const watch = context.clock.setTimer(repairMsMax, () => this.#endIfNoCopyIsUsable(placed))
     if (lost.length > 0) await new OnCall({ ...this.#parts, expectsAllRecords: true }).run()
     await phases.eventually('the repair of the damage', () => this.#notRepaired())
+    watch.cancel()
     for (const tp of context.partitions) {
       await phases.eventually('the repaired records', async () => {
         const bounds = await boundsOf(context, tp)
@@ -189,6 +194,26 @@ export class DamageWaves {
       )
     }
     return this.#media.failsWithEio(disk, operation) ? { code: 'EIO' } : undefined
+  }
+
+  #endIfNoCopyIsUsable(placed: readonly Placement[]): void {
+    const { cluster, context } = this.#parts
+    for (const quorum of placed.map(quorumOf)) {
+      const reason = whyNoCopyIsUsable(cluster.machines.flatMap((machine) => this.#filesOn(machine, quorum)))
+      if (reason !== null) context.recorder.endAtLimit(`damage: no usable copy, because of ${reason}`)
+    }
+  }
+
+  #filesOn(machine: Machine, quorum: string): ReplicaFiles[] {
+    const { disk } = machine
+    return (['partitions', 'damaged'] as const).flatMap((parent) =>
+      directoriesOf(machine, quorum, parent).map((directory) => ({
+        disk,
+        directory,
+        isKept: parent === 'damaged',
+        intact: this.#media.intactBatches(disk, directory),
+      })),
+    )
   }
 
   async #notRepaired(): Promise<string | null> {
