@@ -156,13 +156,22 @@ export class DamageWaves {
     return this.#media.intactBatches(disk, log.directory).filter(({ endOffset }) => endOffset <= end)
   }
 
-  /** A replica may have the last copy of a record before it is moved, because the move has to copy that record. */
+  /**
+   * A replica may have the last copy of a record before it is moved, because the move has to copy that record. That does
+   * not help if the disk of the new copy is wiped.
+   */
   #mayLoseReplica(node: number, { topic }: Placement, atMs: number): boolean {
-    return this.#plan.faults.some((fault) =>
-      fault.kind === 'reassign'
-        ? fault.partition === topic && fault.atMs <= atMs && !fault.replicas.includes(node)
-        : fault.kind === 'wipeDisk' && fault.node === node,
+    const { faults } = this.#plan
+    const isWiped = (id: number): boolean =>
+      faults.some((fault) => fault.kind === 'wipeDisk' && fault.node === id)
+    const mayMoveAway = faults.some(
+      (fault) =>
+        fault.kind === 'reassign' &&
+        fault.partition === topic &&
+        !fault.replicas.includes(node) &&
+        (fault.atMs <= atMs || fault.replicas.some(isWiped)),
     )
+    return isWiped(node) || mayMoveAway
   }
 
   /** Returns the replicas that a start had to set aside, because their votes could elect a leader that lacks records. */
