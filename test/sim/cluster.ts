@@ -26,6 +26,7 @@ export class Cluster extends Machines<VirtualClock> {
   readonly store: Store | undefined
   readonly #plan: Plan
   readonly #recorder: Recorder
+  #hasClones = false
   /**
    * For each link that is cut: since when, and by how many faults. It is healed when all of them are over.
    */
@@ -116,6 +117,7 @@ export class Cluster extends Machines<VirtualClock> {
       onProcessEnd() {},
     })
     this.stateChecker.ignoredDirectories.push(clone.dataDir)
+    this.#hasClones = true
     return clone
   }
 
@@ -146,6 +148,8 @@ export class Cluster extends Machines<VirtualClock> {
    * not isolated.
    */
   isolatedForMs(nodeId: number): number {
+    // No fault cuts the links of a clone, which may have taken the place of its original in a majority.
+    if (this.#hasClones) return 0
     const nowMs = this.clock.monotonic()
     return Math.min(
       nowMs - this.machine(nodeId).resumedMs,
