@@ -19,6 +19,8 @@ export class Candidate<Entries> implements Role<Entries> {
   readonly #state: State<Entries>
   readonly #transitions: Transitions
   readonly #preVote: boolean
+  /** The voters, and in a pre-vote also the other placed members, whose replies only shorten the wait after a restart. */
+  readonly #asked: readonly number[]
   readonly #votes = new Map<number, boolean>()
   readonly #inDoubt = new Set<number>()
   readonly #withoutLog = new Set<number>()
@@ -43,10 +45,12 @@ export class Candidate<Entries> implements Role<Entries> {
       lastEpoch: state.log.lastEpoch,
       endPosition: state.log.end,
     }
-    for (const voter of members(state.membership)) {
-      if (voter === state.id) continue
-      if (this.#preVote) state.send(voter, request)
-      else state.sendAfterHardState(voter, request)
+    const placed = this.#preVote ? state.restores.placedPeers : []
+    this.#asked = [...new Set([...members(state.membership), ...placed])]
+    for (const member of this.#asked) {
+      if (member === state.id) continue
+      if (this.#preVote) state.send(member, request)
+      else state.sendAfterHardState(member, request)
     }
     // Only in a pre-vote does the candidate count its own vote at once. In a real election the vote must be on disk
     // first (R-07), so `hardStateDurable` counts it.
@@ -119,11 +123,13 @@ export class Candidate<Entries> implements Role<Entries> {
 
   #maybeBeginVote(nowMs: number): void {
     const { log, membership, restores } = this.#state
-    const missing = members(membership).filter(
-      (voter) => this.#votes.get(voter) !== true && !this.#withoutLog.has(voter),
-    )
+    const isMissing = (member: number): boolean =>
+      this.#votes.get(member) !== true && !this.#withoutLog.has(member)
     const certain = new Map([...this.#votes].filter(([voter]) => !this.#inDoubt.has(voter)))
-    if (voteResult(membership, certain) !== 'won' && restores.canReach(missing)) return
+    // Only voters are awaited without a limit, because another member with a newer log may be unable to campaign.
+    const missingVoters = members(membership).filter(isMissing)
+    if (voteResult(membership, certain) !== 'won' && restores.canReach(missingVoters)) return
+    const missing = this.#asked.filter(isMissing)
     if (!restores.waitsFor(missing, log.end === 0, nowMs)) this.#transitions.campaign('vote', nowMs)
   }
 }

@@ -5,7 +5,8 @@
  * Two rules apply to an election among members that have restarted. Neither weakens Raft, in which a candidate may
  * wait, and may choose any higher epoch.
  *
- *   1. The candidate waits for every voter that it can reach, so that the newest log wins.
+ *   1. The candidate waits for every member that it can reach, so that the newest log wins. That includes those which
+ *      only the cluster's metadata names, because its own log may have missed a change of voters.
  *   2. It skips to an epoch from the wall clock (epochs.ts). The new history then shares no epoch with the lost one, so
  *      comparing epochs still compares logs, and a log of the lost history never wins an election against it.
  *
@@ -39,6 +40,11 @@ export class RestoreGuard {
     return this.#options?.removalPosition?.() ?? 0
   }
 
+  /** See `RestoreGuardOptions.placedPeers`. */
+  get placedPeers(): readonly number[] {
+    return this.#options?.placedPeers?.() ?? []
+  }
+
   /** See `isFailover` in epochs.ts. */
   isFailover(from: number, to: number): boolean {
     return isFailover(from, to, this.#options?.wallMs() ?? 0)
@@ -61,7 +67,7 @@ export class RestoreGuard {
     this.#hasRestartedElector ||= this.#disconnected.has(voter) && !isSameRun
   }
 
-  /** Whether a candidate that has won its pre-vote still waits for one of the voters that have not granted it. */
+  /** Whether a candidate that has won its pre-vote still waits for one of the members that have not granted it. */
   waitsFor(missing: readonly number[], isLogEmpty: boolean, nowMs: number): boolean {
     if (!this.#followsRestart(isLogEmpty) || this.#options === undefined) return false
     this.#waitEndMs = Math.min(this.#waitEndMs, nowMs + this.#patienceMs)

@@ -85,7 +85,7 @@ export interface OpenOptions
       RaftOptions<LogEntries>,
       'announcesEachCommit' | 'divergedEpoch' | 'isInDoubt' | 'isNonElectable' | 'mayStartOver'
     >,
-    Partial<Pick<RestoreGuardOptions, 'isRestarted' | 'epochFloor'>> {
+    Partial<Pick<RestoreGuardOptions, 'isRestarted' | 'epochFloor' | 'placedPeers'>> {
   /** The name of the replica, which is the same on every member of the quorum. */
   readonly name: string
   /** Default: 0. */
@@ -242,6 +242,7 @@ export class ReplicaHost implements MemberHost {
         isRestarted: options.isRestarted ?? false,
         wallMs: () => world.clock.now(),
         epochFloor: options.epochFloor,
+        placedPeers: options.placedPeers,
         isConnected: (peer) => this.isConnected(brokerOf(peer)),
         runOf: (peer) => this.#options.runOf?.(brokerOf(peer)),
         removalPosition: () => removalPositionOf(log),

@@ -49,6 +49,15 @@ void t.test('a restarted candidate waits for the voters that it reaches, but not
   t.equal(preVote(raft, [2], 600), skipped)
 })
 
+void t.test('a restarted candidate also waits for a member that only the metadata names', async (t) => {
+  const placed = () => member({ restores: { ...restores(true).restores, placedPeers: () => [2, 4] } })
+  t.equal(preVote(placed(), [2, 3, 4]), skipped)
+  t.equal(preVote(placed(), [4]), 1, 'its reply is no vote')
+  const raft = placed()
+  t.equal(preVote(raft, [2, 3]), 1)
+  t.equal(preVote(raft, [2, 3], 600), skipped)
+})
+
 void t.test('a failover skips epochs only if an elector may have restarted', async (t) => {
   for (const [peer, epoch] of [
     [3, 2],

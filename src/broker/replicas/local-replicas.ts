@@ -67,9 +67,10 @@ export interface ReplicaOptions {
   /** Its name in messages. */
   readonly title: string
   readonly member: number
-  /** See `RestoreGuardOptions` for these two. */
+  /** See `RestoreGuardOptions` for these three. */
   readonly isRestarted: boolean
   readonly epochFloor?: number | undefined
+  readonly placedPeers?: () => readonly number[]
   /** The first voters of the quorum, for a log that does not say who votes. */
   readonly founders: readonly number[]
   /** The voters with which the quorum starts over when an operator discards its log. */
@@ -269,6 +270,7 @@ export class LocalReplicas {
         mayStartOver,
         isRestarted: options.isRestarted,
         epochFloor: options.epochFloor,
+        placedPeers: options.placedPeers,
         keepTail: (offset, endOffset) => keepTail(this.#options, storedAs(options), log, offset, endOffset),
         settings: replicaSettings(settings, this.#options.settings),
       })

@@ -138,6 +138,7 @@ export class PartitionOpener {
       member,
       isRestarted: members.length > 1 && (isReopened || this.#options.isStarting()),
       epochFloor: topic.epochFloor,
+      placedPeers: () => historyOf(topic, index).members.filter((one) => brokerOf(one) !== brokerOf(member)),
       founders,
       members,
       isFounder: kept.includes(brokerOf(member)),
