@@ -10,6 +10,7 @@ import { OutOfResources, Refused } from '../base/errors.ts'
 import { SegmentDamaged } from '../log/segment/segment.ts'
 import { isAheadOfManifest, localStartOf, logStartOf, type ManifestChange } from '../log/state/manifest.ts'
 import { isSingleVoter } from '../raft/membership.ts'
+import { emptyBatch } from '../records/empty-batch.ts'
 import type { MemberContext, TurnWatcher } from './member-context.ts'
 import type { RaftDriver } from './raft-driver.ts'
 import { leadershipLost, waitsForSpace } from './refusals.ts'
@@ -27,7 +28,10 @@ interface Waiter extends Advance {
   readonly settle: (refused: Refused | null) => void
 }
 
-type Driver = Pick<RaftDriver, 'highWatermark' | 'proposeControlEntry' | 'storeHighWatermark'>
+type Driver = Pick<
+  RaftDriver,
+  'highWatermark' | 'propose' | 'proposeControlEntry' | 'stageProposals' | 'storeHighWatermark'
+>
 
 /**
  * The timeout of a request to delete old records. It applies only while too few voters have disk space to commit the
@@ -111,6 +115,22 @@ export class LogTrimmer implements TurnWatcher {
   trimEarly(start: number): void {
     this.#earlyStart = start
     this.#wake()
+  }
+
+  /**
+   * Called when this replica wins an election. An installed log ends below its start offset until it gets the batch that
+   * holds that offset. If a loss makes such a replica the leader, an empty batch takes the place of that one.
+   */
+  fillToLogStart(): void {
+    const { log, raft } = this.#context
+    if (log.end >= log.start || raft.leader?.acceptsProposals !== true) return
+    try {
+      this.#driver.propose(emptyBatch(log.end, log.start + 1, raft.epoch))
+      this.#driver.stageProposals()
+    } catch (error) {
+      // The replica has failed, and has reported that.
+      if (!(error instanceof Refused)) throw error
+    }
   }
 
   /**

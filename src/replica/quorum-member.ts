@@ -498,6 +498,7 @@ export class QuorumMember implements Replica, HostedMember {
       this.#voterChanges.endTurn()
       this.#rejectAll(leadershipLost(), notLeader())
     }
+    if (role === 'leader' && !isSameRole) this.#trimmer.fillToLogStart()
     if (isReady && !(isSameRole && before.isReady)) this.#onElected(epoch)
     else if (role === 'leader' && !isSameRole) watchUntilReady(context, this.space, () => this.#onReadOnly())
     if (status.isVerified) this.#untilVerified.resolveAll()

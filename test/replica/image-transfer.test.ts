@@ -288,3 +288,17 @@ for (const [problem, change] of Object.entries({
     },
   )
 }
+
+t.test('an installed log that leads without its first batch stores no record below its start', async (t) => {
+  const cluster = new Cluster()
+  const log = await cluster.brokers[0]!.openLog('t-0')
+  const voters = { kind: 'voters', voters: cluster.ids, outgoing: [], revision: 0 } as const
+  await log.reset({ offset: 6, start: 8, position: 9, epoch: 1, voters, producers: Buffer.alloc(0) })
+  await log.close()
+  await cluster.open()
+  const leader = await cluster.leader()
+  t.ok(leader.highWatermark >= leader.log.start)
+  propose(leader, [], 'new')
+  await cluster.clock.advance(500)
+  for (const member of cluster.members) t.strictSame(await offsetsFrom(member, 8), [9])
+})
