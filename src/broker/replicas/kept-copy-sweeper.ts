@@ -8,7 +8,13 @@ import type { Settings } from '../../config/settings.ts'
 import { TaskScope } from '../../io/task-scope.ts'
 import type { World } from '../../io/world.ts'
 import type { Log } from '../../log/log.ts'
-import { batchesOf, intactSummaries, type SegmentFile, segmentFiles } from '../../log/recovery/dump.ts'
+import {
+  batchesAcrossDamage,
+  batchesOf,
+  intactSummaries,
+  type SegmentFile,
+  segmentFiles,
+} from '../../log/recovery/dump.ts'
 import type { OffsetRange } from '../../log/recovery/survey.ts'
 import { openLog } from '../../log/segmented-log.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
@@ -48,7 +54,8 @@ export interface KeptCopySweeperOptions extends LostHistoriesOptions {
 /** What has been read of a copy. Only a removal of its first segments changes it. */
 interface Measures {
   bytes?: number | undefined
-  endOffset?: number
+  /** Where the batches end in the segment that was read last. */
+  end?: { readonly path: string; readonly offset: number }
   newestTimestamp?: number
   /** The intact records of a torn copy that have yet to be compared with the leader, by epoch. */
   uncompared?: Map<number, OffsetRange>
@@ -341,13 +348,15 @@ export class KeptCopySweeper {
     const { disk } = this.#options.world
     if (offset === 0) return
     const measures = this.#measures.get(copy.path) ?? {}
-    const segments = segmentFiles(disk, copy.path)
-    const last = segments.at(-1)
-    if (last === undefined) return
-    if (last.baseOffset <= offset) measures.endOffset ??= await this.#endOf(last)
-    if ((measures.endOffset ?? Infinity) <= offset) return await this.#remove(copy)
-    for (const { path, nextBaseOffset = Infinity } of segments) {
-      if (nextBaseOffset > offset) break
+    for (const segment of segmentFiles(disk, copy.path)) {
+      const { path, baseOffset, bytes, nextBaseOffset = Infinity } = segment
+      if (baseOffset + Math.min(1, bytes) > offset) return
+      // A copy may lack segments, so one can end before the next begins.
+      if (nextBaseOffset > offset) {
+        if (measures.end?.path !== path) measures.end = { path, offset: await this.#endOf(segment) }
+        if (measures.end.offset > offset) return
+      }
+      if (nextBaseOffset === Infinity) return await this.#remove(copy)
       disk.remove(path)
       measures.bytes = undefined
     }
@@ -371,8 +380,10 @@ export class KeptCopySweeper {
   async #endOf(segment: SegmentFile): Promise<number> {
     // A doubtful tail may consist of damaged bytes alone, which stand for at least one offset.
     let end = segment.baseOffset + Math.min(1, segment.bytes)
-    for await (const summary of intactSummaries(this.#options.world.disk, segment))
-      end = summary.lastOffset + 1
+    for await (const found of batchesAcrossDamage(this.#options.world.disk, segment)) {
+      if ('summary' in found) end = found.summary.lastOffset + 1
+      else if (found.isLast) end = segment.nextBaseOffset ?? end
+    }
     return end
   }
 

@@ -1,5 +1,6 @@
 // @slow starts a broker for each case
 /** What an operator gets back, and is told, when no replica has a damaged batch. */
+import { basename } from 'node:path'
 import t from 'tap'
 import { segmentPath } from '../../../src/log/files/names.ts'
 import { intactSummaries, segmentFiles } from '../../../src/log/recovery/dump.ts'
@@ -117,5 +118,25 @@ t.test('a copy without an intact batch stays although the log starts at its offs
     )
     await cluster.pass(5000)
     t.ok([...cluster.files(1).keys()].some((path) => path.endsWith('.torn')))
+  }),
+)
+
+t.test('a copy that lacks segments loses the others as the log start passes their records', (t) =>
+  SimulatedCluster.run({ brokers: 1, settings: { 'log.segment.bytes': 200_000 } }, async (cluster) => {
+    await cluster.start()
+    const directory = await cluster.createTopic('orders', 1)
+    for (const name of 'abcd') await cluster.produce('orders', [large(name)])
+    await cluster.stop()
+    const copy = `damaged/${basename(directory)}.${Math.floor(cluster.clock.now())}.damaged`
+    cluster.machine(1).mount.mkdir(`${cluster.machine(1).dataDir}/${copy}`)
+    for (const offset of [0, 3])
+      cluster.write(1, segmentPath(copy, offset), cluster.files(1).get(segmentPath(directory, offset))!)
+    await cluster.start()
+    await cluster.withClient((client) =>
+      client.admin().deleteRecords([{ topic: 'orders', partition: 0, before: 2 }]),
+    )
+    await cluster.pass(5000)
+    const kept = [...cluster.files(1).keys()].filter((path) => path.startsWith(`${copy}/`))
+    t.strictSame(kept, [segmentPath(copy, 3)])
   }),
 )
