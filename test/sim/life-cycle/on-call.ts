@@ -39,6 +39,8 @@ interface Outage extends PlacedPartition {
   readonly mustStartOver: boolean
   /** Its majority needs a member in doubt, so that an election waits for all lost members. */
   readonly isInDoubt: boolean
+  /** The lost members were a majority, and a member that cannot be elected has more than the other survivors. */
+  readonly hasNewerLearner: boolean
 }
 
 /** In election timeouts: how long an outage must stay the same before the operator acts. */
@@ -142,7 +144,11 @@ export class OnCall {
       cluster.stateChecker.running(quorum, member)?.log.endPosition === 0
     const mustStartOver =
       members.length === 2 && partition.revision > 0 && intact.length === 1 && intact.every(isEmpty)
-    return { ...partition, lost, intact, sets, mustStartOver, isInDoubt: certain.length < intact.length }
+    const endOf = (member: number): number => cluster.stateChecker.running(quorum, member)?.log.end ?? 0
+    const votersEnd = Math.max(...intact.filter((one) => sets.some((set) => set.includes(one))).map(endOf))
+    const hasNewerLearner = hasLostMajority(sets, intact) && intact.some((one) => endOf(one) > votersEnd)
+    const isInDoubt = certain.length < intact.length
+    return { ...partition, lost, intact, sets, mustStartOver, isInDoubt, hasNewerLearner }
   }
 
   #allowLoss({ key, quorum, lost, intact, sets }: Outage): void {
@@ -150,9 +156,7 @@ export class OnCall {
     const { recorder } = context
     const { stateChecker } = cluster
     recorder.trace(`${key} has lost ${formatMembers(lost)} of ${sets.map(formatMembers).join(' and ')}`)
-    const mayLoseRecords = sets.some(
-      (set) => set.filter((one) => !intact.includes(one)).length >= majority(set.length),
-    )
+    const mayLoseRecords = hasLostMajority(sets, intact)
     recorder.count(`operator: records may be lost: ${mayLoseRecords}`)
     if (!mayLoseRecords) return
     const committed = Math.max(0, ...intact.map((member) => stateChecker.highWatermarkOf(quorum, member)))
@@ -196,11 +200,16 @@ export async function recoverCluster({ context, cluster, injector }: OnCallOptio
 const hasMajority = (set: readonly number[], present: readonly number[]): boolean =>
   set.filter((member) => present.includes(member)).length >= majority(set.length)
 
-/** The fewest lost members whose loss has to be accepted; null if that would not give the partition a leader. */
-function standInsFor({ members, lost, intact, sets, mustStartOver, isInDoubt }: Outage): number[] | null {
+/** Whether the members that are not intact were a majority, and so may have been the only ones with a committed record. */
+const hasLostMajority = (sets: Outage['sets'], intact: readonly number[]): boolean =>
+  sets.some((set) => set.filter((one) => !intact.includes(one)).length >= majority(set.length))
+
+/** The fewest lost members whose loss has to be accepted; null if that would not make the best survivor the leader. */
+function standInsFor(outage: Outage): number[] | null {
+  const { members, lost, intact, sets, mustStartOver, isInDoubt, hasNewerLearner } = outage
   if (members.length === 1 || mustStartOver) return [...lost]
   // Only an intact voter can be elected.
-  if (!intact.some((member) => sets.every((set) => set.includes(member)))) return null
+  if (hasNewerLearner || !intact.some((member) => sets.every((set) => set.includes(member)))) return null
   const standIns = isInDoubt ? lost.filter((member) => sets.some((set) => set.includes(member))) : []
   for (const set of sets) {
     for (const member of lost.filter((one) => set.includes(one) && !standIns.includes(one)))
