@@ -208,8 +208,11 @@ const hasLostMajority = (sets: Outage['sets'], intact: readonly number[]): boole
 function standInsFor(outage: Outage): number[] | null {
   const { members, lost, intact, sets, mustStartOver, isInDoubt, hasNewerLearner } = outage
   if (members.length === 1 || mustStartOver) return [...lost]
-  // Only an intact voter can be elected.
-  if (hasNewerLearner || !intact.some((member) => sets.every((set) => set.includes(member)))) return null
+  // Only an intact voter can be elected. There is one if nothing but a doubt delays the election.
+  const hasCandidate =
+    intact.some((member) => sets.every((set) => set.includes(member))) ||
+    sets.every((set) => hasMajority(set, intact))
+  if (hasNewerLearner || !hasCandidate) return null
   const standIns = isInDoubt ? lost.filter((member) => sets.some((set) => set.includes(member))) : []
   for (const set of sets) {
     for (const member of lost.filter((one) => set.includes(one) && !standIns.includes(one)))
