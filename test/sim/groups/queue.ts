@@ -13,6 +13,7 @@ import { type Client, KafkaError, RejectRecord } from '../../../client/client.ts
 import type { Cluster } from '../cluster.ts'
 import { ClusterClient } from '../cluster-client.ts'
 import { type Context, pick, sleep } from '../context.ts'
+import { clockSkewMs } from '../faults.ts'
 import { Jobs } from '../jobs/jobs.ts'
 import { type JobRecord, KafkaMember } from '../jobs/kafka-member.ts'
 import type { Rollback } from '../jobs/restore.ts'
@@ -31,10 +32,13 @@ import { deadLetterTopic, type QueuePlan, sessionMs, topicOfQueue } from './plan
 /** With these configs the queue is full for much of a run, and retention soon deletes its finished jobs. */
 const smallQueueConfigs = { 'retention.bytes': '6000', 'retention.ms': '500' }
 
+const skewPatienceMs = 15_000
+
 const isFull = (error: unknown): boolean => error instanceof KafkaError && error.code === 'POLICY_VIOLATION'
 
 export class QueueWorkload implements Workload {
   readonly #context: GroupContext
+  readonly #cluster: Cluster
   readonly #plan: QueuePlan
   readonly #topic: string
   readonly #groupId: string
@@ -59,11 +63,14 @@ export class QueueWorkload implements Workload {
   readonly #finished = new Map<string, number>()
   #hasSentLastJobs = false
   #areAllDue = false
+  /** When the final check moves the clocks past their jumps; null before its first attempt. */
+  #skewEndMs: number | null = null
   #isRestored = false
   #isDrained = false
 
   constructor(context: GroupContext, cluster: Cluster, plan: QueuePlan) {
     this.#context = context
+    this.#cluster = cluster
     this.#plan = plan
     this.#topic = topicOfQueue(plan)
     this.#groupId = this.#isDeclared ? this.#topic : 'workers'
@@ -292,6 +299,7 @@ export class QueueWorkload implements Workload {
       await client.producer({ deliveryTimeoutMs: 8000 }).sendAll(jobs)
       this.#hasSentLastJobs = true
     }
+    if (this.#jobs === null) this.#outwaitSkew()
     const admin = client.admin()
     const offsets = await admin.groupOffsets(await admin.describeGroup(this.#groupId))
     for (const partition of this.#indexes) {
@@ -302,6 +310,15 @@ export class QueueWorkload implements Workload {
     }
     await this.#jobs?.deadLetters?.read(client)
     return null
+  }
+
+  /** The leader's clock decides when a retry is due, so a jump can delay one by the whole skew (share-groups.md). */
+  #outwaitSkew(): void {
+    const { clock, plan } = this.#context
+    this.#skewEndMs ??= clock.monotonic() + skewPatienceMs
+    if (clock.monotonic() < this.#skewEndMs) return
+    this.#skewEndMs = Infinity
+    for (const machine of this.#cluster.machines) machine.jumpClock(clockSkewMs(plan))
   }
 
   *anomaliesOf(replica: ReplicaView): Generator<string> {
