@@ -7,6 +7,7 @@
  */
 import { brokerOf, incarnationOf } from '../../../src/base/member.ts'
 import { acceptLossName } from '../../../src/broker/storage/accepted-losses.ts'
+import { isVoter } from '../../../src/raft/membership.ts'
 import { majority } from '../../../src/raft/quorum.ts'
 import type { Machine } from '../../support/machine.ts'
 import { recover } from '../../tools/recovery/offline.ts'
@@ -129,8 +130,13 @@ export class OnCall {
       outgoing.length > 0 ? [voters, outgoing] : [voters],
     )
     if (sets.length === 0) sets.push(founders)
+    // A survivor drops only a voter that its own log names, and a lost target of a move may be in another log alone.
+    const knowsOfLoss = (member: number): boolean => {
+      const membership = cluster.stateChecker.running(quorum, member)?.membership
+      return membership !== undefined && lost.some((one) => isVoter(membership, one))
+    }
     const continuesAlone = (member: number): boolean =>
-      sets.every((set) => set.length <= 2 && set.includes(member))
+      sets.every((set) => set.length <= 2 && set.includes(member)) && knowsOfLoss(member)
     // A survivor decides by its own log, which may still be in the joint membership that a longer log has left.
     for (const member of intact.filter(continuesAlone)) {
       const outgoing = cluster.stateChecker.running(quorum, member)?.membership.outgoing ?? []
