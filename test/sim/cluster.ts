@@ -73,7 +73,10 @@ export class Cluster extends Machines<VirtualClock> {
       },
       onEvent: (event) => {
         recorder.trace(`n${nodeId} ${event.level} ${event.event} ${event.message}`)
-        if (plan.accident !== undefined || ['broker.degraded', 'partition.offline'].includes(event.event))
+        if (
+          plan.accident !== undefined ||
+          ['broker.degraded', 'log.waiting', 'partition.offline'].includes(event.event)
+        )
           this.events.push({ ...event, node: nodeId })
         if (['broker.degraded', 'broker.interrupted', 'disk.low'].includes(event.event))
           recorder.count(event.event)

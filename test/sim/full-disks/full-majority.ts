@@ -109,7 +109,10 @@ export class FullMajority {
   /** A partition whose replay does not fit stays offline until the operator frees space (docs/reference/operations.md). */
   async #freeSpaceForReplay(machine: Machine): Promise<void> {
     const { plan, recorder } = this.#context
-    if (!this.#plan.hasLargeRecord || Number(plan.settings.walRecordBytesMax) < largeRecordBytes) return
+    const hasLargeReplay =
+      this.#plan.hasLargeRecord && Number(plan.settings.walRecordBytesMax) >= largeRecordBytes
+    const hasWaited = this.#parts.cluster.eventsOf(machine.nodeId, 'log.waiting').length > 0
+    if (!hasLargeReplay && !hasWaited) return
     await sleep(this.#context, noticeMs)
     const offline = this.#parts.cluster.eventsOf(machine.nodeId, 'partition.offline')
     if (!offline.some(({ message }) => message.includes('reserved for deletions'))) return
