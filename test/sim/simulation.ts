@@ -290,7 +290,7 @@ class Simulation {
     this.#enter('final checks')
     await this.#phases.eventually('the feature level', () => this.#injector.upgrades.check())
     for (const [name, workload] of this.#workloads)
-      await this.#phases.eventually(name, () => workload.check())
+      await this.#phases.eventually(name, () => workload.check(), workload.checkTimeoutMs)
     await this.#phases.checkAll(topics, checks)
     this.#enter('done')
   }

@@ -83,6 +83,11 @@ export class QueueWorkload implements Workload {
       for (const index of this.#indexes) context.recorder.refusedForGood.add(`${this.#topic}-${index}`)
   }
 
+  /** librdkafka waits half a second at each idle leader, so it may finish only two jobs a second. */
+  get checkTimeoutMs(): number | undefined {
+    return this.#plan.jobs?.libraries?.includes('librdkafka') === true ? 120_000 : undefined
+  }
+
   get #isDeclared(): boolean {
     return this.#plan.jobs?.isDeclared === true
   }

@@ -74,7 +74,7 @@ export async function restoreQueue(
   await sleep(context, 2 * workMs)
   context.isStopping = true
   await Promise.all(producers)
-  await phases.eventually('queue', () => queue.check())
+  await phases.eventually('queue', () => queue.check(), queue.checkTimeoutMs)
   await phases.checkReplicas([queue])
 }
 

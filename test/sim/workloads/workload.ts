@@ -8,6 +8,8 @@ export interface Workload {
   start(): Promise<void>[]
   /** Reads the topic a last time and reports anomalies. Resolves with what prevents that, or null. */
   check(): Promise<string | null>
+  /** How long `check` is repeated. Default: as long as a recovery may take. */
+  readonly checkTimeoutMs?: number | undefined
   /** Returns the anomalies of one replica of any topic, in which every transaction is decided. */
   anomaliesOf?(replica: ReplicaView): Iterable<string>
   /** Called when the run is over, however it has ended. */
