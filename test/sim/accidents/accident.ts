@@ -11,6 +11,7 @@ import { partitionName } from '../../../client/base/partition.ts'
 import { idStride } from '../../../src/base/hosts.ts'
 import { brokerOf } from '../../../src/base/member.ts'
 import { clusterLogName } from '../../../src/broker/partitions/internal-topics.ts'
+import { majority } from '../../../src/raft/quorum.ts'
 import {
   copyDirectory,
   type DirectoryCopy,
@@ -219,6 +220,7 @@ export class Accident {
     await phases.allServe()
     await awaitLeaders(this.#options, this.#rollback?.nodes ?? [])
     await phases.allServe()
+    if (this.#mayUndoServedMove()) this.#safeFromMs = context.clock.monotonic()
     for (const tp of context.partitions)
       await phases.eventually(`a write to ${partitionName(tp)}`, () =>
         this.#ask((client) => probe(context, client, tp)),
@@ -231,6 +233,15 @@ export class Accident {
     context.isStopping = true
     await Promise.all([...clients, late])
     cluster.healNet()
+  }
+
+  /** Brokers that keep running accept records for a moved partition until they hear of the older metadata. */
+  #mayUndoServedMove(): boolean {
+    const { brokers, voters } = this.#options.context.plan
+    if (this.#rollback === null || !this.#rollback.moved?.size) return false
+    const { nodes } = this.#rollback
+    const isMetadataRestored = voters.filter((id) => nodes.includes(id)).length >= majority(voters.length)
+    return isMetadataRestored && brokers.some((id) => !nodes.includes(id))
   }
 
   async #check(promised: PromisedRecords): Promise<void> {
