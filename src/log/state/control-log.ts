@@ -93,13 +93,19 @@ export class ControlLog {
   }
 
   /**
-   * Whether new batches must wait because a control entry, such as a change of voters, is not synced yet. Otherwise a
+   * Whether a batch must wait because an earlier control entry, such as a change of voters, is not synced yet. Otherwise a
    * crash could lose the entry but keep a later batch. That batch would silently take the entry's place in the Raft
    * log.
    * An entry that starts a leader epoch blocks nothing. Recovery detects its loss from the epoch in the later batches.
+   * @param entriesBefore the value of `blockingEntries` when the batch was appended
    */
-  get blocksBatches(): boolean {
-    return this.#nonEpochControlEntries !== this.#durableNonEpochControlEntries
+  blocksBatch(entriesBefore: number): boolean {
+    return this.#durableNonEpochControlEntries < entriesBefore
+  }
+
+  /** How many entries have been appended that later batches must wait for. */
+  get blockingEntries(): number {
+    return this.#nonEpochControlEntries
   }
 
   append(placed: PlacedControlEntry): void {

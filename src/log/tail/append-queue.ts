@@ -28,10 +28,10 @@ export class QueuedWrite implements SegmentWrite {
   appendedMs = 0
   previousCrc = 0
   /**
-   * Whether a Raft control entry, such as a change of voters, may lie directly before the first batch. If so, the batch
-   * may have to wait until that entry is synced.
+   * How many Raft control entries, such as changes of voters, must be synced before the first batch is written. It is 0
+   * unless one may lie directly before that batch. See `ControlLog.blocksBatch`.
    */
-  followsControlEntry = false
+  controlEntriesBefore = 0
   /** If this write begins a new segment, the producer states before its first batch; otherwise null. */
   producersBefore: readonly ProducerEntry[] | null = null
 }
@@ -86,7 +86,7 @@ export class AppendQueue {
       write.position = position
       write.batches[0] = bytes
       write.bytes = 0
-      write.followsControlEntry = followsControlEntry
+      write.controlEntriesBefore = followsControlEntry ? this.#parts.controlLog.blockingEntries : 0
       write.producersBefore = producersBefore
       this.#writes.push(write)
     } else write.batches.push(bytes)
@@ -119,7 +119,7 @@ export class AppendQueue {
     rest.baseOffset += offsets
     rest.position += offsets
     rest.bytes -= write.bytes
-    rest.followsControlEntry = false
+    rest.controlEntriesBefore = 0
     rest.producersBefore = null
     this.#writes.unshift(write)
   }

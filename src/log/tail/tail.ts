@@ -44,6 +44,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
   #state: TailState = 'idle'
   #stall: OutOfResources | null = null
   #isStallReported = false
+  #isEndOfWaitsQueued = false
   /** A flush is requested for the batches below this offset. */
   #requestedOffset = 0
   /**
@@ -211,7 +212,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     return this.queue.first !== null
   }
   get followsUnsyncedControlEntry(): boolean {
-    return this.#next.followsControlEntry && this.#parts.controlLog.blocksBatches
+    return this.#parts.controlLog.blocksBatch(this.#next.controlEntriesBefore)
   }
   /**
    * Whether the disk has space for the next write and all unflushed batches. Those of topics cannot take more than their
@@ -307,7 +308,16 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
       state !== this.#state &&
       (state === 'awaitingTruncation' || state === 'awaitingControlLogSync')
     )
-      this.#parts.diskQueue.enqueueInBackground(() => this.#endWaits(false))
+      this.#endWaitsLater()
+  }
+
+  #endWaitsLater(): void {
+    if (this.#isEndOfWaitsQueued) return
+    this.#isEndOfWaitsQueued = true
+    this.#parts.diskQueue.enqueueInBackground(() => {
+      this.#isEndOfWaitsQueued = false
+      return this.#endWaits(false)
+    })
   }
 
   /**
@@ -335,11 +345,14 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
       for (this.#resume(stages); ; this.#resume()) {
         const state = this.#state
         if (state === 'awaitingTruncation') await this.applyTruncations()
+        else if (positions.readable >= end) break
         else if (state === 'awaitingControlLogSync') await diskQueue.guard(() => controlLog.sync())
-        else if (state === 'awaitingRing' && positions.readable < end) await this.#ringWait
-        else if (state === 'awaitingFlush' && positions.readable < end) await this.#flushing
-        else return
+        else if (state === 'awaitingRing') await this.#ringWait
+        else if (state === 'awaitingFlush') await this.#flushing
+        else break
       }
+      // Later entries get a turn of their own, or a steady stream of them would keep the log from ever being synced.
+      if (this.#state === 'awaitingControlLogSync') this.#endWaitsLater()
     } catch (error) {
       this.#fail(error)
       this.#resume()
