@@ -58,12 +58,11 @@ function isLone({ segment, from, to, endOffset }: StoredBatch, { disk, intact }:
   return nextOffset !== endOffset
 }
 
-/** Whether damage keeps a new replica from its first compaction, while `peer` has begun to remove tombstones. */
+/** Whether damage keeps a new replica from compacting as far as `peer` has removed tombstones. */
 function cannotCompact(replica: ReplicaFiles, peer: ReplicaFiles): boolean {
-  const isNew = /-\d+\.\d+(\.\d+\.\w+)?$/.test(replica.directory) && compactionOf(replica).cleanOffset === 0
-  return (
-    isNew && (replica.isKept || missingOffsets(replica).length > 0) && compactionOf(peer).removalOffset > 0
-  )
+  const isNew = /-\d+\.\d+(\.\d+\.\w+)?$/.test(replica.directory)
+  const isBehind = compactionOf(replica).cleanOffset < compactionOf(peer).removalOffset
+  return isNew && isBehind && (replica.isKept || missingOffsets(replica).length > 0)
 }
 
 function hasDiverged(kept: ReplicaFiles, damaged: ReplicaFiles): boolean {
