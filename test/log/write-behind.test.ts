@@ -251,3 +251,16 @@ t.test('a full disk that refuses a block of the index does not interrupt a write
   t.ok(store.operations.some(({ path }) => path.endsWith('.index')))
   t.same(await values(store.first.log), upTo(1202))
 })
+
+t.test('a flush that stalls an idle log tells its owner, who must sync it to resume', async (t) => {
+  const store = await prepared()
+  const { log } = store.first
+  await store.rounds(2)
+  store.fault = (operation) => (isSegmentWrite(operation) ? { code: 'ENOSPC', written: 0 } : undefined)
+  let stall: Faulted | null = null
+  log.onWritten = () => {
+    stall = log.writeStall
+  }
+  t.notOk(log.maybeRoll(log.end))
+  t.type(stall, Faulted)
+})

@@ -94,6 +94,8 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
     this.#requestedOffset = this.#parts.positions.readableOffset
     if (isOnLoop && this.flushStatus === 'pending' && !this.isFaulted) this.#beginFlush(Infinity)
     this.#run()
+    // Only a sync ends a stall, and the owner of an idle log would have no other reason to start one.
+    if (this.isStalled) this.#parts.onProgress()
     this.#parts.diskQueue.throwIfFaulted()
   }
 
