@@ -24,7 +24,7 @@ export class RestoreGuard {
   readonly #patienceMs: number
   /** This member has not known a leader since its broker started. */
   #isRestarted: boolean
-  /** The peers to which the connection has broken since this member last knew a leader, each with its run of that time. */
+  /** The peers that have been disconnected since this member last knew a leader, each with its run at the break. */
   readonly #disconnected = new Map<number, string | undefined>()
   #hasRestartedElector = false
   #waitEndMs = Infinity
@@ -54,7 +54,10 @@ export class RestoreGuard {
     this.#isRestarted = false
     this.#hasRestartedElector = false
     this.#waitEndMs = Infinity
-    if (this.#disconnected.size > 0) this.#disconnected.clear()
+    if (this.#disconnected.size === 0) return
+    // A peer that is still away may yet return with an older disk, and its connection will not be lost a second time.
+    for (const peer of this.#disconnected.keys())
+      if (this.#options?.isConnected(peer) !== false) this.#disconnected.delete(peer)
   }
 
   connectionLost(peer: number): void {

@@ -79,6 +79,16 @@ void t.test('a candidate also waits if only its elector has restarted, in every 
   t.equal(preVote(raft, [2], 5400), skipped)
 })
 
+void t.test('an elector has restarted even if a leader was heard while it was away', async (t) => {
+  let isConnected = false
+  const raft = member({ restores: { ...restores(false).restores, isConnected: () => isConnected } })
+  raft.step({ type: 'connectionLost', peer: 2 })
+  receive(raft, 3, heartbeat(1), 50)
+  isConnected = true
+  t.equal(preVote(raft, [2]), 1, 'it waits for the other voter')
+  t.equal(preVote(raft, [2], 600), skipped)
+})
+
 void t.test('an elector that returns from a network cut has not restarted', async (t) => {
   for (const [runAfter, epoch] of [
     ['first', 2],
