@@ -114,7 +114,8 @@ export function standingAfter(standing: Standing, change: StandingChange): Stand
       return become(isStandIn ? { kind: 'standIn', divergedEpoch: 0 } : unlisted)
     case 'emptied':
       expect(standing.kind !== 'standIn' || standing.divergedEpoch === 0)
-      return become({ kind: 'standIn', divergedEpoch: 0 })
+      // The doubt was about the end of a log that is gone now.
+      return { ...become({ kind: 'standIn', divergedEpoch: 0 }), isInDoubt: false }
     case 'caughtUp':
       expect(isStandIn)
       // A replica may still be open while its disk is replaced.

@@ -77,6 +77,19 @@ t.test('no leader is elected while a reachable replica that was set aside may ha
   }),
 )
 
+t.test('the accepted loss of a replica in doubt is enough for a majority', (t) =>
+  SimulatedCluster.run(three, async (cluster) => {
+    const directory = await loseSector(cluster)
+    await cluster.start(1, 3)
+    await cluster.stop(1, 3)
+    await cluster.remove(1, directory)
+    await cluster.remove(2, `${directory}/vote`)
+    cluster.acceptLoss(1, directory)
+    await cluster.start()
+    t.ok(await hasLeaderAfterAMinute(cluster))
+  }),
+)
+
 t.test('an election does not wait for a broker that is down', (t) =>
   SimulatedCluster.run(three, async (cluster) => {
     await loseSector(cluster)
