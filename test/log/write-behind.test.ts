@@ -264,3 +264,31 @@ t.test('a flush that stalls an idle log tells its owner, who must sync it to res
   t.notOk(log.maybeRoll(log.end))
   t.type(stall, Faulted)
 })
+
+for (const hasQueuedBatch of [false, true]) {
+  t.test(
+    `deleting batches that a full disk keeps in memory frees their segment; queued: ${hasQueuedBatch}`,
+    async (t) => {
+      const store = await prepared()
+      const { log } = store.first
+      await store.rounds(2)
+      store.fault = (operation) => (isSegmentWrite(operation) ? { code: 'ENOSPC', written: 0 } : undefined)
+      log.flush()
+      const { end } = log
+      if (hasQueuedBatch) store.first.append()
+      await log.advanceLogStart(end)
+      t.equal(log.sizeBytes, 0)
+
+      store.fault = () => undefined
+      store.first.append()
+      t.equal(await log.sync(), log.endPosition)
+      const expected = upTo(log.end).slice(end)
+      store.bench.losePower()
+      await store.start()
+      t.same(
+        (await readAll(store.first.log)).map(({ value }) => value),
+        expected,
+      )
+    },
+  )
+}

@@ -5,7 +5,7 @@
 import type { LogParts } from '../log-parts.ts'
 import type { Segment } from '../segment/segment.ts'
 import { producersAt } from '../state/producer-replay.ts'
-import { sealActive } from './active-segment.ts'
+import { sealActive, writeSnapshot } from './active-segment.ts'
 import type { UnwrittenTail } from './tail.ts'
 
 /**
@@ -29,11 +29,33 @@ export function rollStalledTail(parts: LogParts, tail: UnwrittenTail, base: numb
   )
   const next = tail.queue.first
   if (offset < active.endOffset) moveStaged(parts, tail, active, offset)
+  else if (tail.flushStatus === 'pending' && active.endOffset <= base) dropDeleted(parts, tail, active)
   else if (tail.flushStatus === 'done' && next?.producersBefore === null) {
     next.producersBefore = producersAt(parts, active.endOffset)
     tail.queue.rolledAt(active.endOffset, 0)
     sealActive(parts, next.producersBefore, active.endOffset <= base)
   }
+}
+
+/**
+ * Closes a segment whose batches are all deleted, without writing those that are still in memory.
+ * @throws Faulted if a file cannot be read or written
+ */
+function dropDeleted(parts: LogParts, tail: UnwrittenTail, active: Segment): void {
+  const { segments, positions, durability } = parts
+  const { endOffset } = active
+  const producers = producersAt(parts, endOffset)
+  const flushed = active.locate(active.flushedEnd.offset)
+  writeSnapshot(parts, endOffset, producers, active.lastAppendMs)
+  durability.walTail?.abandon()
+  active.truncate(flushed)
+  positions.flushedTo(endOffset)
+  segments.active = null
+  tail.recount()
+  const next = tail.queue.first
+  if (next !== null) next.producersBefore ??= producers
+  tail.queue.rolledAt(endOffset, 0)
+  tail.queue.continueActive()
 }
 
 /**
