@@ -131,7 +131,7 @@ function findProblem(): string | undefined {
   const { build, alone, kafka } = flags
   if (build !== undefined && alone) return '--build and --alone exclude each other'
   if (kafka && alone) return '--kafka and --alone exclude each other'
-  const lacksKafka = alone || (build !== undefined && !kafka)
+  const lacksKafka = alone || (build !== undefined && !kafka && benchmark.flags.includes('kafka'))
   if (save && (quick || lacksKafka || seconds !== undefined || flags['node-flag'] !== undefined))
     return 'saved results are published, so --save excludes --quick, --seconds, --node-flag, --alone, and --build without --kafka'
   if (flags.node !== undefined && !existsSync(flags.node))
