@@ -18,10 +18,13 @@ import { SlowLeader, type SlowLeaderSettings } from './slow-leader.ts'
 import { type QueuedLeader, transferSlotMs } from './transfer-queue.ts'
 import type { VoterChanges } from './voter-changes.ts'
 
-/** The pause after a transfer that has timed out. Nothing can be proposed during one, not even a deletion. */
-const retryMs = 1000
+/**
+ * The pause after a transfer that has timed out. Nothing can be proposed during one, not even a deletion. A shorter
+ * election timeout shortens the pause too, because a full leader refuses records until it has left.
+ */
+const retryMsMax = 1000
 /** A degraded leader still serves, so transfers that keep failing would cost its clients more than it does. */
-const degradedRetryMs = exponentialBackoff(retryMs, 60_000)
+const degradedRetryMs = exponentialBackoff(retryMsMax, 60_000)
 /** How long a leader with a hung disk keeps sending what it can. Records with acks=1 that it has not sent are then lost. */
 const hangPatienceMs = 1500
 
@@ -182,7 +185,8 @@ export class HandOver implements TurnWatcher, QueuedLeader {
     const { sinceMs, untilMs, byBroker } = this.#attempts
     // A stopping broker has no time to wait for the timeout, so the next transfer replaces the current one.
     if (reason === 'stopping') return sinceMs + transferSlotMs
-    return untilMs + (reason === 'degraded' ? degradedRetryMs((byBroker.get(to) ?? 0) + 1) : retryMs)
+    if (reason === 'degraded') return untilMs + degradedRetryMs((byBroker.get(to) ?? 0) + 1)
+    return untilMs + Math.min(retryMsMax, this.#context.raft.electionTimeoutMs)
   }
 
   /** Returns false if a change of voters prevents the transfer. */

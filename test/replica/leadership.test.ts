@@ -2,7 +2,7 @@
 import t from 'tap'
 import { Refused } from '../../src/base/errors.ts'
 import { Cluster } from './cluster.ts'
-import { type Broker, type Fate, propose } from './fixture.ts'
+import { type Broker, type Fate, holdSyncs, propose } from './fixture.ts'
 
 t.test('a new quorum has a leader after a heartbeat: the first voter', async (t) => {
   const cluster = new Cluster()
@@ -26,6 +26,23 @@ t.test('leadership is handed over within a few messages', async (t) => {
   propose(cluster.member(to), fates, 'after')
   await cluster.clock.advance(20)
   t.same(fates, ['before committed', 'after committed'])
+})
+
+t.test('a full leader whose transfer has timed out leaves within a few election timeouts', async (t) => {
+  const cluster = new Cluster(3, { electionTimeoutMs: 100 })
+  await cluster.open()
+  const leader = await cluster.leader()
+  await cluster.clock.advance(50)
+  const [full, ...others] = cluster.brokers
+  const holds = others.map(holdSyncs)
+  propose(leader, [], 'before')
+  full!.host.setOutOfSpace(full!.id, true)
+  await cluster.clock.advance(120)
+  t.ok(leader.isReady, 'the first transfer has failed')
+  for (const broker of others) broker.device = () => Promise.resolve()
+  for (const hold of holds) await hold.release()
+  await cluster.clock.advance(200)
+  t.ok(others.some(({ id }) => cluster.member(id).isReady))
 })
 
 t.test('who stood still hears the others before judging them (R-43)', async (t) => {
