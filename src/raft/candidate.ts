@@ -19,7 +19,10 @@ export class Candidate<Entries> implements Role<Entries> {
   readonly #state: State<Entries>
   readonly #transitions: Transitions
   readonly #preVote: boolean
-  /** The voters, and in a pre-vote also the other placed members, whose replies only shorten the wait after a restart. */
+  /**
+   * The members that get the request. Besides the voters, a pre-vote asks the `placedPeers` that this log does not know.
+   * Their replies are no votes: they only tell a candidate that waits after a restart that they have no newer log.
+   */
   readonly #asked: readonly number[]
   readonly #votes = new Map<number, boolean>()
   readonly #inDoubt = new Set<number>()

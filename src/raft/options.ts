@@ -74,7 +74,10 @@ export interface RestoreGuardOptions {
   /** Identifies the latest process of a peer, which tells a network cut from a restart; undefined if unknown. */
   readonly runOf?: (peer: number) => string | undefined
   readonly isConnected: (peer: number) => boolean
-  /** The members on other brokers that the cluster's metadata names. A log that has missed a reassignment lacks some. */
+  /**
+   * The quorum's members on other brokers, according to the cluster's metadata. A log that has missed a reassignment
+   * does not list the new ones, although they may have newer records.
+   */
   readonly placedPeers?: (() => readonly number[]) | undefined
   /** The position below which compaction may have removed tombstones, because every voter had applied them. */
   readonly removalPosition?: () => number

@@ -24,7 +24,10 @@ export class RestoreGuard {
   readonly #patienceMs: number
   /** This member has not known a leader since its broker started. */
   #isRestarted: boolean
-  /** The peers that have been disconnected since this member last knew a leader, each with its run at the break. */
+  /**
+   * The peers that may have restarted since this member last knew a leader, because their connection was lost. The value
+   * identifies the peer's process at that time, so that a vote of the same process is not taken for a restart.
+   */
   readonly #disconnected = new Map<number, string | undefined>()
   #hasRestartedElector = false
   #waitEndMs = Infinity

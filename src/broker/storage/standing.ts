@@ -114,7 +114,7 @@ export function standingAfter(standing: Standing, change: StandingChange): Stand
       return become(isStandIn ? { kind: 'standIn', divergedEpoch: 0 } : unlisted)
     case 'emptied':
       expect(standing.kind !== 'standIn' || standing.divergedEpoch === 0)
-      // The doubt was about the end of a log that is gone now.
+      // A doubt concerns the end of the discarded log. An empty replica that kept it would delay elections for nothing.
       return { ...become({ kind: 'standIn', divergedEpoch: 0 }), isInDoubt: false }
     case 'caughtUp':
       expect(isStandIn)

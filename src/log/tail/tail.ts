@@ -44,6 +44,7 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
   #state: TailState = 'idle'
   #stall: OutOfResources | null = null
   #isStallReported = false
+  /** Whether the disk queue holds a call of `#endWaits` that has not begun. One call serves all waiting batches. */
   #isEndOfWaitsQueued = false
   /** A flush is requested for the batches below this offset. */
   #requestedOffset = 0
