@@ -67,6 +67,10 @@ export function withFullMajority(
       'lograft.election.timeout.ms': 320,
       'lograft.heartbeat.ms': 80,
       'log.retention.check.interval.ms': 300,
+      // One batch per round trip is no more than the producers send. If the other brokers are dead, every commit would
+      // wait for a follower that never works off its backlog.
+      ...(drawn.settings.appendBytesMax === 100 &&
+        fullMajority.dead.length > 0 && { appendsInFlightMax: 64 }),
       // The write-ahead log grows by one whole file at a time. So a file must be much smaller than the emergency space
       // that a broker keeps for a full disk.
       walFileBytes: 12_288,
