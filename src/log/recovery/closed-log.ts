@@ -72,13 +72,19 @@ export class ClosedLog {
     return this.#options.walFiles.recordsOf(names.logNameOf(this.#options.directory))
   }
 
-  /** @param offset segments that end below it are left out */
-  survey(offset = 0): Promise<SurveyedSegment[]> {
+  /**
+   * @param offset segments that end below it are left out. Runs of deleted batches are left out too, unless they reach
+   *   this offset, because the write-ahead log may continue them beyond the base of the log.
+   */
+  survey(offset?: number): Promise<SurveyedSegment[]> {
     const durable = this.clean ?? this.recoveryPoint?.durable ?? { offset: 0, position: 0 }
     const { disk, directory, member = 0 } = this.#options
     const survey = new Survey({ ...this.#options, member, controlLog: this.controlLog, durable })
     const files = this.fileNames.length === 0 ? [] : segmentFiles(disk, directory)
-    return survey.segments(files.filter(({ nextBaseOffset = Infinity }) => nextBaseOffset >= offset))
+    return survey.segments(
+      files.filter(({ nextBaseOffset = Infinity }) => nextBaseOffset >= (offset ?? 0)),
+      Math.min(offset ?? Infinity, this.controlLog.controlEntries.base.offset + 1),
+    )
   }
 
   removeIndex(baseOffset: number): void {

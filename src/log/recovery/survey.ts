@@ -25,7 +25,7 @@ export interface IntactRun extends OffsetRange {
 
 export interface SurveyedSegment {
   readonly baseOffset: number
-  /** The intact runs that reach above the base of the log. */
+  /** The intact runs that reach the offset from which the log was surveyed. */
   readonly runs: readonly IntactRun[]
   /** Whether it has bytes other than intact batches and preallocated zeros. */
   readonly isCorrupt: boolean
@@ -53,20 +53,24 @@ export class Survey {
       controlLog.controlEntries.positionOf(durable.offset) >= durable.position ? durable.offset : 0
   }
 
-  /** @throws Faulted */
-  async segments(files: readonly SegmentFile[]): Promise<SurveyedSegment[]> {
+  /**
+   * @param offset runs that end below it are left out
+   * @throws Faulted
+   */
+  async segments(files: readonly SegmentFile[], offset: number): Promise<SurveyedSegment[]> {
     const segments: SurveyedSegment[] = []
     let end = 0
     for (const file of files) {
       const { baseOffset } = file
-      const segment = baseOffset < end ? { baseOffset, runs: [], isCorrupt: true } : await this.#segment(file)
+      const segment =
+        baseOffset < end ? { baseOffset, runs: [], isCorrupt: true } : await this.#segment(file, offset)
       end = segment.runs.at(-1)?.to ?? end
       segments.push(segment)
     }
     return segments
   }
 
-  async #segment(file: SegmentFile): Promise<SurveyedSegment> {
+  async #segment(file: SegmentFile, offset: number): Promise<SurveyedSegment> {
     const { files, controlLog, durable } = this.#options
     const base = controlLog.controlEntries.base.offset
     const bounds: LogBounds = {
@@ -80,7 +84,7 @@ export class Survey {
     return {
       baseOffset: file.baseOffset,
       runs: runs
-        .filter(({ to }) => to.offset > base)
+        .filter(({ to }) => to.offset >= offset)
         .map(({ from, to, lastCrc }) => ({
           from: from.offset,
           to: to.offset,

@@ -10,7 +10,7 @@ import { scanFile } from '../segment/scan.ts'
 import { IndexDamaged, SegmentIndex } from '../segment/segment-index.ts'
 import type { ControlEntries } from '../state/control-entries.ts'
 import { pageBytes } from '../wal/frames.ts'
-import type { WalRecords } from '../wal/replay.ts'
+import { lastWrittenEnd, type WalRecords } from '../wal/replay.ts'
 import { lowestOffset, runsInWal, type StrandedRun } from '../wal/stranded-runs.ts'
 import type { LogBounds } from './inspection.ts'
 import type { CheckedSegment } from './segment-checker.ts'
@@ -23,7 +23,7 @@ export interface CheckedLog {
   readonly scannedFrom: number
 }
 
-/** Whether the write-ahead log may have a batch that is damaged in its segment. @throws Faulted */
+/** Whether the write-ahead log may have a batch that neither its segment nor a replay would supply. @throws Faulted */
 export async function mayHaveOnlyCopy(
   log: LogFiles,
   checked: CheckedLog,
@@ -32,6 +32,9 @@ export async function mayHaveOnlyCopy(
   const { segments, controlEntries, bounds, scannedFrom } = checked
   const lowest = lowestOffset(written)
   if (segments.some(({ holes = [] }) => holes.some(({ to }) => to.offset > lowest))) return true
+  // A deletion on a full disk can pass the end of the last file. A replay would find no batch to continue then.
+  const end = segments.at(-1)?.totals.endOffset ?? Infinity
+  if (end <= bounds.baseOffset && lastWrittenEnd(written) > end) return true
   if (lowest >= scannedFrom) return false
   const range = { offset: Math.max(bounds.baseOffset, readCleanerOffset(log)), endOffset: scannedFrom }
   for (const run of runsInWal(written, controlEntries, range)) {

@@ -72,6 +72,7 @@ class Run {
     else if (choice < 82) this.#isFull = !this.#isFull && random.chance(0.5)
     else if (choice < 84) void log.shortenRecovery(true)
     else if (choice < 88) this.#trim(partition)
+    else if (choice < 92) this.#trimEarly(partition)
     else this.#checkRead(partition).catch(unlessTrimmed)
     if (random.chance(0.9)) log.stage()
     for (let count = random.below(8); count > 0; count--) {
@@ -95,6 +96,13 @@ class Run {
       .findLast(({ controlEntry }) => controlEntry.kind === 'logStart')
     if (last !== undefined && last.offset > model.requestedStart && log.writeStall === null)
       partition.advanceLogStart(last.offset).catch(unlessFaulted)
+  }
+
+  /** Deletes all durable records, or all but the last batch, as a replica with a full disk does without an entry. */
+  #trimEarly(partition: Partition): void {
+    const { log, model } = partition
+    const offset = log.offsetAt(model.durable) - 2 * this.#random.below(2)
+    if (offset > model.requestedStart) partition.advanceLogStart(offset).catch(unlessFaulted)
   }
 
   /** Does what a replica does: it counts on what is durable, and syncs when the log asks for that. */

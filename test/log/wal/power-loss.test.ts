@@ -115,6 +115,36 @@ const scripts: Record<string, Script> = {
   },
 }
 
+// On a full disk, a replica deletes records without the control entry, which would have synced the segment.
+for (const [where, offset] of Object.entries({
+  'the synced batches': 2,
+  'some batches': 4,
+  'all batches': 6,
+})) {
+  scripts[`an early deletion of ${where} while the write-ahead log has the only copy`] = {
+    partitions: 1,
+    async run(store) {
+      await store.rounds(2)
+      await store.first.advanceLogStart(offset)
+      await store.rounds(2)
+    },
+  }
+  scripts[`an early deletion of ${where} while the segment cannot be written`] = {
+    partitions: 1,
+    async run(store) {
+      await store.rounds(2)
+      const { fault } = store
+      store.fault = (operation) =>
+        fault(operation) ??
+        (operation.kind === 'write' && operation.path.endsWith('.log')
+          ? { code: 'ENOSPC', written: 0 }
+          : undefined)
+      store.first.log.flush()
+      await store.first.advanceLogStart(offset)
+    },
+  }
+}
+
 const faults: Record<string, (operation: DiskOperation) => DiskFault | undefined> = {
   'a power loss': () => 'powerOff',
   'a killed process': () => 'powerOff',
