@@ -197,7 +197,7 @@ export class ControlLog {
    * Rewrites the file without its obsolete entries. Entries that were still unwritten are included. The caller must:
    * - first lower the recovery point, if a truncation is pending;
    * - make sure that no sync is running;
-   * - sync the directory afterwards. Until then a crash may bring back the old file, which is harmless.
+   * - sync the directory afterwards. Until then a crash may bring back the old file, so no entry counts as durable here.
    * @throws Faulted if a file cannot be read, written or synced
    */
   async compact(): Promise<void> {
@@ -216,7 +216,6 @@ export class ControlLog {
     file.write(entries, 0)
     let bytes = sizeOf(entries)
     let copied = this.#bytes
-    let nonEpochControlEntries = this.#nonEpochControlEntries
     await file.sync()
     // Copy the entries that reached the old file during the sync, because they may have been acknowledged. Entries that
     // are only in memory must wait. One of them may be a truncation, which may be written only after the recovery point
@@ -226,11 +225,9 @@ export class ControlLog {
       file.write([added], bytes)
       bytes += added.length
       copied += added.length
-      if (!this.hasPending) nonEpochControlEntries = this.#nonEpochControlEntries
       await file.sync()
     }
     this.#replaceFile(file, bytes)
-    this.#durableNonEpochControlEntries = nonEpochControlEntries
   }
 
   /**
