@@ -378,11 +378,11 @@ export class KeptCopySweeper {
   }
 
   async #endOf(segment: SegmentFile): Promise<number> {
-    // A doubtful tail may consist of damaged bytes alone, which stand for at least one offset.
+    // Damaged bytes at the end stand for at least one offset, also if the segment has nothing else.
     let end = segment.baseOffset + Math.min(1, segment.bytes)
     for await (const found of batchesAcrossDamage(this.#options.world.disk, segment)) {
       if ('summary' in found) end = found.summary.lastOffset + 1
-      else if (found.isLast) end = segment.nextBaseOffset ?? end
+      else if (found.isLast) end = segment.nextBaseOffset ?? (found.position > 0 ? end + 1 : end)
     }
     return end
   }
