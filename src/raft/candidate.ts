@@ -58,7 +58,7 @@ export class Candidate<Entries> implements Role<Entries> {
     // Only in a pre-vote does the candidate count its own vote at once. In a real election the vote must be on disk
     // first (R-07), so `hardStateDurable` counts it.
     if (this.#preVote) this.#votes.set(state.id, true)
-    if (state.isInDoubt) this.#inDoubt.add(state.id)
+    if (state.hasDoubtfulVote) this.#inDoubt.add(state.id)
   }
 
   get deadlineMs(): number {

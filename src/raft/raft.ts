@@ -390,7 +390,7 @@ export class Raft<Entries> {
       epoch,
       preVote,
       granted,
-      ...(state.isInDoubt && { isInDoubt: true }),
+      ...(state.hasDoubtfulVote && { isInDoubt: true }),
     } as const
     if (preVote) state.send(from, reply)
     else state.sendAfterHardState(from, reply)

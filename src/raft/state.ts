@@ -106,6 +106,10 @@ export class State<Entries> {
     if (this.isNonElectable && !(this.#mayStartOver && this.log.end === 0)) return false
     return !this.isInstalling && this.memberships.mayCampaign(this.id, this.#highWatermark)
   }
+  /** See `RaftOptions.isInDoubt`. An empty stand-in is exempt, because the loss of the doubtful log has been accepted. */
+  get hasDoubtfulVote(): boolean {
+    return this.isInDoubt && !(this.isNonElectable && this.log.end === 0)
+  }
   get isSingleVoter(): boolean {
     return isSingleVoter(this.membership, this.id) && !this.isNonElectable && !this.#neverCampaigns
   }

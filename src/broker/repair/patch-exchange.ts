@@ -27,7 +27,7 @@ export interface PatchExchangeOptions {
   /** Returns the partition's replica on this broker, if it is open and has not failed. */
   readonly replicaOf: (
     partition: PartitionId,
-  ) => Pick<Replica, 'log' | 'maintenance' | 'isInDoubt'> | undefined
+  ) => Pick<Replica, 'log' | 'maintenance' | 'isInDoubt' | 'isNonElectable'> | undefined
 }
 
 export interface PatchResponse {
@@ -68,8 +68,12 @@ export class PatchExchange {
     const own = replica === undefined ? null : await orNull(readPatch(replica.log, request))
     const patch =
       own !== null && own.batches.length > 0 ? own : ((await orNull(this.#readKept(request))) ?? noPatch)
-    // A replica in doubt may have had the range, so its lack does not show that the range was never committed.
-    if (replica?.maintenance.needsRepair === true || replica?.isInDoubt === true)
+    // A replica in doubt, or the one that a stand-in replaces, may have had the range. Its lack then does not show that
+    // the range was never committed.
+    if (
+      replica !== undefined &&
+      (replica.maintenance.needsRepair || replica.isInDoubt || replica.isNonElectable)
+    )
       return { patch, state: 'damaged' }
     if (replica === undefined || own === null) return { patch, state: 'unavailable' }
     return { patch, state: replica.log.end < request.endOffset ? 'behind' : 'whole' }

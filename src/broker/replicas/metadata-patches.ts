@@ -110,7 +110,9 @@ async function connect(peers: readonly Peer[], log: Log, options: MetadataPatchO
     image,
     calls,
     replicaOf: ({ topicId }) =>
-      topicId === clusterTopicId ? { log, maintenance: log, isInDoubt: false } : undefined,
+      topicId === clusterTopicId
+        ? { log, maintenance: log, isInDoubt: false, isNonElectable: false }
+        : undefined,
   })
   network.refuseOtherCalls('it is repairing its metadata log')
   const own = [...voters, ...dataDirectory.identity.voters].find(({ id }) => id === nodeId)

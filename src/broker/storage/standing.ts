@@ -114,8 +114,7 @@ export function standingAfter(standing: Standing, change: StandingChange): Stand
       return become(isStandIn ? { kind: 'standIn', divergedEpoch: 0 } : unlisted)
     case 'emptied':
       expect(standing.kind !== 'standIn' || standing.divergedEpoch === 0)
-      // A doubt concerns the end of the discarded log. An empty replica that kept it would delay elections for nothing.
-      return { ...become({ kind: 'standIn', divergedEpoch: 0 }), isInDoubt: false }
+      return become({ kind: 'standIn', divergedEpoch: 0 })
     case 'caughtUp':
       expect(isStandIn)
       // A replica may still be open while its disk is replaced.

@@ -252,3 +252,53 @@ t.test('a disk that hangs while the tail is stored delays the truncation', async
     })
   }
 })
+
+t.test('the torn copy of a replica whose loss is accepted still supplies the newest log', (t) =>
+  SimulatedCluster.run(three, async (cluster) => {
+    const directory = await loseSector(cluster)
+    // Opening the log truncates its tail, and keeps a copy.
+    await withStopped(cluster.clock, [cluster.machine(1)], ([broker]) => inspect(broker!))
+    flipBit(cluster, 2, directory, 'd-ddd')
+    await cluster.remove(1, directory)
+    cluster.acceptLoss(1, directory)
+    await cluster.start()
+    await cluster.pass(20_000)
+    t.strictSame(await cluster.consume('orders'), all)
+  }),
+)
+
+t.test('an accepted loss does not set aside the only replica that has records after a damaged batch', (t) =>
+  SimulatedCluster.run(three, async (cluster) => {
+    await cluster.start()
+    const directory = await cluster.createTopic('orders', 3)
+    await cluster.produce('orders', ['a'])
+    await cluster.untilInSync()
+    await cluster.stop(3)
+    await cluster.produce('orders', recent)
+    await cluster.pass(6000)
+    await cluster.stop()
+    flipBit(cluster, 2, directory, 'd-ddd')
+    await cluster.remove(1, directory)
+    cluster.acceptLoss(1, directory)
+    await cluster.start()
+    await cluster.pass(20_000)
+    t.ok(cluster.files(2).get(segmentPath(directory, 0))?.includes(recent[3]!))
+    t.ok(cluster.events.some(({ node, event }) => node === 2 && event === 'partition.repair.waiting'))
+  }),
+)
+
+t.test('a torn copy keeps its damaged last batch until the log start has passed it', (t) =>
+  SimulatedCluster.run({ brokers: 1 }, async (cluster) => {
+    const directory = await loseSector(cluster)
+    flipBit(cluster, 1, directory, 'e-eee')
+    await cluster.start()
+    await cluster.produce('orders', ['1', '2', '3', '4'])
+    for (const before of [3, 4, 5]) {
+      await cluster.withClient((client) =>
+        client.admin().deleteRecords([{ topic: 'orders', partition: 0, before }]),
+      )
+      await cluster.pass(5000)
+      t.equal(keptOn(cluster, 1, 'e'.repeat(1000)), before < 5, `at log start offset ${before}`)
+    }
+  }),
+)
