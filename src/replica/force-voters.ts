@@ -23,6 +23,7 @@ export async function forceVoters(
 ): Promise<void> {
   const voters = { kind: 'voters', voters: [member, ...intact], outgoing: [], revision } as const
   await completeInstallation(log, voters)
+  await continueAtLogStart(log, voters)
   await continueAfterManifest(log, voters)
   const newEpoch = Math.max(epoch, log.lastEpoch + 1)
   log.appendControlEntry({ kind: 'epochStart', leaderId: brokerOf(member) }, newEpoch)
@@ -48,6 +49,26 @@ async function completeInstallation(log: Log, voters: NewStart['voters']): Promi
   const { offset, epoch } = image
   const position = log.endPosition + offset
   await log.reset({ offset, start: offset, position, epoch, voters, producers: Buffer.alloc(0) })
+}
+
+/**
+ * Moves an installed log to its start offset, if the batch that holds that offset has not arrived. `fillToLogStart` would
+ * be too late: an only voter serves before it has committed anything, with a high watermark below its start.
+ * @throws Faulted
+ */
+async function continueAtLogStart(log: Log, voters: NewStart['voters']): Promise<void> {
+  const { start, end, endPosition, lastEpoch: epoch, manifest } = log
+  if (start <= end) return
+  const position = endPosition + start
+  await log.reset({
+    offset: start,
+    start,
+    position,
+    epoch,
+    voters,
+    manifest,
+    producers: log.producersBelow(end),
+  })
 }
 
 /**

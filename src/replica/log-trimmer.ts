@@ -119,7 +119,7 @@ export class LogTrimmer implements TurnWatcher {
 
   /**
    * Called when this replica wins an election. A log that was installed from a leader whose log start lies inside a
-   * batch ends below its start offset until that batch arrives. If a recovery or an accepted loss makes it the leader's
+   * batch ends below its start offset until that batch arrives. If an accepted loss makes it the leader's
    * log first, new records would get offsets that nobody can read. An empty batch therefore replaces the missing one.
    */
   fillToLogStart(): void {

@@ -59,6 +59,16 @@ t.test(
   },
 )
 
+t.test('an installed log that lacks the batch with its start offset continues at that offset', async (t) => {
+  const bench = new Bench()
+  const log = await bench.open()
+  const voters = { kind: 'voters', voters: [1, 2], outgoing: [], revision: 0 } as const
+  await log.reset({ offset: 6, start: 8, position: 9, epoch: 1, voters, producers: Buffer.alloc(0) })
+  await forceVoters(log, { member: 1, revision: 0, epoch: 2 })
+  await log.close()
+  t.match(await bench.open(), { start: 8, end: 8 })
+})
+
 t.test('a forced log forgets an object that its last change has added, which may be deleted', async (t) => {
   const sizes = { bytes: 100, objectBytes: 150, lastAppendMs: 0, maxTimestamp: 0 }
   const a = { kind: 'records', key: 'a', baseOffset: 0, endOffset: 1, ...sizes } as const

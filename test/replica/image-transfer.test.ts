@@ -6,7 +6,6 @@ import t from 'tap'
 import type { BrokerEvent } from '../../src/base/event.ts'
 import { BatchBuilder, readRecords } from '../../src/records/records.ts'
 import { batchPositions } from '../../src/records/scan.ts'
-import { forceVoters } from '../../src/replica/force-voters.ts'
 import type { QuorumMember } from '../../src/replica/quorum-member.ts'
 import { openCounters } from '../executor/counters.ts'
 import { Cluster } from './cluster.ts'
@@ -290,25 +289,16 @@ for (const [problem, change] of Object.entries({
   )
 }
 
-for (const { how, size, isForced } of [
-  { how: 'is elected', size: 3, isForced: false },
-  { how: 'is the only survivor of a recovery', size: 1, isForced: true },
-]) {
-  t.test(
-    `an installed log that ${how} without its first batch stores no record below its start`,
-    async (t) => {
-      const cluster = new Cluster(size)
-      const log = await cluster.brokers[0]!.openLog('t-0')
-      const voters = { kind: 'voters', voters: [1, 2, 3], outgoing: [], revision: 0 } as const
-      await log.reset({ offset: 6, start: 8, position: 9, epoch: 1, voters, producers: Buffer.alloc(0) })
-      if (isForced) await forceVoters(log, { member: 1, revision: 0, epoch: 2 })
-      await log.close()
-      await cluster.open()
-      const leader = await cluster.leader()
-      t.ok(leader.highWatermark >= leader.log.start)
-      propose(leader, [], 'new')
-      await cluster.clock.advance(500)
-      for (const member of cluster.members) t.strictSame(await offsetsFrom(member, 8), [9])
-    },
-  )
-}
+t.test('an installed log that leads without its first batch stores no record below its start', async (t) => {
+  const cluster = new Cluster()
+  const log = await cluster.brokers[0]!.openLog('t-0')
+  const voters = { kind: 'voters', voters: cluster.ids, outgoing: [], revision: 0 } as const
+  await log.reset({ offset: 6, start: 8, position: 9, epoch: 1, voters, producers: Buffer.alloc(0) })
+  await log.close()
+  await cluster.open()
+  const leader = await cluster.leader()
+  t.ok(leader.highWatermark >= leader.log.start)
+  propose(leader, [], 'new')
+  await cluster.clock.advance(500)
+  for (const member of cluster.members) t.strictSame(await offsetsFrom(member, 8), [9])
+})
