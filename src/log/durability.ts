@@ -148,8 +148,8 @@ export class Durability {
     await allOf([recoveryPoint.sync(), this.syncDirectory()])
   }
 
-  /** Makes the truncation and the removal of segment files durable. @throws Faulted */
-  async syncTruncations(): Promise<void> {
+  /** Makes the segment files and their names durable, without advancing the synced position. @throws Faulted */
+  async syncSegments(): Promise<void> {
     await allOf([...this.#segmentSyncs(), this.syncDirectory()])
   }
 

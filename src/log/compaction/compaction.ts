@@ -115,10 +115,11 @@ export class LogCompaction {
     this.#round = round
     try {
       const cleanEnd = await round.run()
-      // Sync the swaps before the clean offset is stored; otherwise a crash could bring back an old segment that counts
-      // as clean.
+      // Sync the segments before the clean offset is stored. Otherwise a crash could bring back an old one that counts
+      // as clean, or shorten one below the clean offset, where recovery restores nothing from the write-ahead log. A round
+      // that has not advanced ends at the log start, which may lie in a segment that is not even written.
       await this.#log.swap.sync()
-      await this.storeCleanOffset(cleanEnd)
+      if (cleanEnd > range.from) await this.storeCleanOffset(cleanEnd)
       this.#heldOffset = round.heldOffset
       const result = { ...round.totals, cleanOffset: cleanEnd, isComplete: cleanEnd >= range.end }
       return round.malformed === null ? result : { ...result, malformed: round.malformed }

@@ -116,10 +116,10 @@ export class SegmentSwap {
     while (this.isUnderWay) await this.#parts.diskQueue.enqueue(async () => {})
   }
 
-  /** Makes the names of all segments durable. @throws Faulted */
+  /** Makes the closed segments and their names durable. @throws Faulted */
   async sync(): Promise<void> {
     const { diskQueue, durability } = this.#parts
-    await diskQueue.enqueue(() => diskQueue.guard(() => durability.syncDirectory()))
+    await diskQueue.enqueue(() => diskQueue.guard(() => durability.syncSegments()))
   }
 
   /**

@@ -89,7 +89,7 @@ export class Truncations {
     const mustSync = pending.some((truncation) => truncation.mustSync)
     // Leave a placeholder in `pending`, so that new batches stay queued until the sync has ended.
     pending.splice(0, count, { ...noFiles, mustSync })
-    if (mustSync) await diskQueue.guard(() => durability.syncTruncations())
+    if (mustSync) await diskQueue.guard(() => durability.syncSegments())
     pending.shift()
   }
 
