@@ -19,7 +19,9 @@ export async function deleteObsolete(parts: LogParts, tail: UnwrittenTail): Prom
   await diskQueue.guard(async () => {
     cleanMarker.remove()
     controlLog.write()
-    if (controlLog.isWorthCompacting && (await compactControlLog(parts))) await durability.syncDirectory()
+    // Later syncs and deletions rely on the new name, so a shortage must not skip the sync of the directory.
+    if (controlLog.isWorthCompacting && (await compactControlLog(parts)))
+      await diskQueue.complete(() => durability.syncDirectory())
     else if (controlLog.isDirty) await controlLog.sync()
   })
   // Delete closed segments first. On a full disk that frees space for the active segment's producer snapshot.
@@ -56,7 +58,9 @@ async function deleteBelow(parts: LogParts, tail: UnwrittenTail, offset: number)
       sealActive(parts, next?.producersBefore ?? null, true)
       tail.queue.continueActive()
     }
-    if (snapshots.isDirty) await Promise.all([snapshots.sync(), durability.syncDirectory()])
+    if (!snapshots.isDirty) return
+    await snapshots.sync()
+    await diskQueue.complete(() => durability.syncDirectory())
   })
   // Apply pending truncations first, because they may change a segment that is about to be deleted.
   while (tail.hasTruncation) await tail.applyTruncations()
