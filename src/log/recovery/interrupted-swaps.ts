@@ -11,6 +11,8 @@ export async function completeSwaps(
   fileNames: readonly string[],
 ): Promise<readonly string[]> {
   if (!fileNames.some((name) => names.offsetsInSwapName(name) !== null)) return fileNames
+  // The last process may have ended before the name of the swap file was durable.
+  await disk.syncFolder(directory)
   for (const name of fileNames) {
     const swap = names.offsetsInSwapName(name)
     if (swap === null) continue
