@@ -219,10 +219,7 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
     const { last } = segments
     if (!walFiles.isHeldBy(name)) return null
     const written = await walFiles.recordsOf(name)
-    const stranded = () =>
-      strandedTail(written, this.controlEntries, segments.path(last?.baseOffset ?? end, 'batches'), this.end)
-    if (last === undefined) return stranded()
-    const lastCrc = last.lastBatchCrc()
+    const lastCrc = last?.lastBatchCrc() ?? null
     const logEnd = { offset: end, position: this.endPosition, epoch: this.lastEpoch, lastCrc }
     this.writer.tail.isReplaying = true
     for (const chunk of continuationOf(logEnd, written)) {
@@ -243,7 +240,8 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
         endOffset: this.end,
       })
     }
-    return stranded()
+    const path = segments.path(last?.baseOffset ?? end, 'batches')
+    return strandedTail(written, this.controlEntries, path, this.end)
   }
 
   /** Gives up the log's old records in the write-ahead log, and lets its checkpoints sync this log. */
