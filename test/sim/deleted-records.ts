@@ -29,9 +29,10 @@ export function deletedRecordsOn(
     if (copy.reason === 'unchecked') return `${host} has not compared ${copy.path} with its leader`
     const logs = holders.flatMap((node) => checker.logOf(keyOf(topicId, index), node) ?? [])
     const start = Math.min(...logs.map(logStartOf))
-    for (const { path } of segmentFiles(mount, copy.path)) {
+    for (const { path, baseOffset } of segmentFiles(mount, copy.path)) {
       const end = endOf(disk.bytesOf(path))
-      if (logs.length > 0 && end > 0 && end <= start)
+      // A torn write may have zeroed the offset of a batch, which no checksum covers.
+      if (logs.length > 0 && end > baseOffset && end <= start)
         return `${host} keeps ${path}, below the log start ${start}`
     }
   }
