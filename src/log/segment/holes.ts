@@ -154,6 +154,8 @@ async function searchBytes(
   search: HoleSearch,
   followed: ReadonlySet<number>,
 ): Promise<HoleEnd | null> {
+  // A repair keeps damaged batches after a stub, where no header contradicts their offsets any more.
+  const mayBeKept = await beginsWithStub(file, from)
   const unconfirmed: Run[] = []
   /** The runs that count, last first. */
   const accepted: Run[] = []
@@ -164,7 +166,7 @@ async function searchBytes(
       accepted.push(run)
       break
     }
-    if (!followed.has(position)) unconfirmed.push(run)
+    if (!mayBeKept && !followed.has(position)) unconfirmed.push(run)
     previousEnd = run.end.position
   }
   const end = { offset: search.endOffset, position: search.fileSize }
@@ -173,6 +175,12 @@ async function searchBytes(
   const [last, first] = [accepted[0], accepted.at(-1)]
   if (last === undefined || first === undefined) return null
   return (await isAnchored(file, last, search)) ? first.start : { ...first.start, isAssumed: true }
+}
+
+/** Whether the damage at `from` may be a `holeStub`: the right base offset, without the rest of a header. */
+async function beginsWithStub(file: Readable, from: OffsetPosition): Promise<boolean> {
+  const header = await headerAt(file, from.position)
+  return batch.baseOffset(header, 0) === from.offset && batch.magic(header, 0) !== batch.currentMagic
 }
 
 /** Whether anything but a single base offset limits the offsets of a run. */

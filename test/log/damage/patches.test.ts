@@ -455,3 +455,21 @@ t.test('a log opens if the lengths of its damaged last batches lead to the recov
   await restart(copy, 'kill')
   t.strictSame(copy.log.damage, [range(3, 5)])
 })
+
+t.test('a batch with a damaged offset stays damaged after a partial patch has moved it', async (t) => {
+  const log = await new Bench().open()
+  startEpoch(log)
+  for (let n = 0; n < 5; n++) append(log, { count: 4, size: 5 })
+  const [own, peer] = [await copyOf(log), await copyOf(log)]
+  flip(own, 8)
+  flip(own, 4, 5)
+  // The batch at offset 0 now claims offset 2.
+  flip(own, 0, 7, 1)
+  for (const offset of [4, 0]) flip(peer, offset)
+  await patch(peer.log)
+  await patch(own.log, peer.log)
+  await patch(own.log)
+  t.match(own.log.damage, [{ offset: 0, endOffset: 8 }])
+  await patch(own.log, log)
+  t.strictSame(await readAll(own.log), await readAll(log))
+})
