@@ -105,7 +105,9 @@ export class DiskReplacer {
     const placed = await this.#placedOn(nodeId)
     if (placed === null || this.#victim !== null || remover.victim !== null) return false
     const isRedundant = (name: string, voters: number): boolean =>
-      cluster.stateChecker.intactVotersOf(name)?.length === voters && !remover.mayShrinkTo(name, nodeId)
+      cluster.stateChecker.intactVotersOf(name)?.length === voters &&
+      !cluster.stateChecker.hasHoleBeside(name, nodeId) &&
+      !remover.mayShrinkTo(name, nodeId)
     if (!this.#hasOtherControllers(nodeId)) return false
     if (!placed.every((one) => one.replicas.length > 1 && isRedundant(quorumOf(one), one.replicas.length)))
       return false

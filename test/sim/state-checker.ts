@@ -227,7 +227,7 @@ export class StateChecker {
   }
 
   /** Returns where the last replica on a node has its log, also after that was closed. */
-  logOf(name: string, node: number): Pick<Log, 'directory' | 'start' | 'manifest'> | undefined {
+  logOf(name: string, node: number): Pick<Log, 'directory' | 'start' | 'manifest' | 'damage'> | undefined {
     return this.#quorums.get(name)?.latest.get(node)?.member.log
   }
 
@@ -247,8 +247,17 @@ export class StateChecker {
   redundantOn(node: number): string[] {
     return [...this.#quorums.keys()].filter((name) => {
       const voters = this.intactVotersOf(name) ?? []
-      return voters.length >= 3 && voters.includes(node)
+      return voters.length >= 3 && voters.includes(node) && !this.hasHoleBeside(name, node)
     })
+  }
+
+  /**
+   * Whether another voter has damaged batches, such as a write that a power loss has garbled. With the copy of `node`
+   * goes the proof that they were never committed, and the partition then waits for an operator.
+   */
+  hasHoleBeside(name: string, node: number): boolean {
+    const others = (this.intactVotersOf(name) ?? []).filter((voter) => voter !== node)
+    return others.some((voter) => (this.logOf(name, voter)?.damage.length ?? 0) > 0)
   }
 
   /** Returns the brokers of the voters of a quorum, if all of them have their disks and agree on who votes. */
