@@ -284,6 +284,13 @@ t.test('an accepted loss does not set aside the only replica that has records af
     await cluster.pass(20_000)
     t.ok(cluster.files(2).get(segmentPath(directory, 0))?.includes(recent[3]!))
     t.ok(cluster.events.some(({ node, event }) => node === 2 && event === 'partition.repair.waiting'))
+
+    await cluster.stop(2)
+    cluster.acceptLoss(2, directory)
+    await cluster.start(2)
+    await cluster.untilInSync()
+    t.strictSame(await cluster.consume('orders'), all.slice(0, 3), 'until its loss is accepted too')
+    t.ok(keptOn(cluster, 2, recent[3]!))
   }),
 )
 
