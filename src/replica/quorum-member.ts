@@ -231,6 +231,10 @@ export class QuorumMember implements Replica, HostedMember {
     } else callback(isReached && this.log.epochOf(endOffset - 1) === epoch ? null : leadershipLost())
   }
 
+  storeHighWatermark(): void {
+    if (this.isOpen) this.#driver.storeHighWatermark()
+  }
+
   async advanceLogStart(offset: number): Promise<number> {
     const mayDelete = this.isReadOnly && this.#isRunning && this.#raft.leader?.acceptsProposals === true
     if (!mayDelete) this.#checkLeads()

@@ -117,6 +117,12 @@ export interface Replica {
    */
   advanceLogStart(offset: number): Promise<number>
   /**
+   * Writes the high watermark to its file, before a change that relies on it and that a truncation would not undo. A
+   * replica that is later asked to truncate below it then knows that it has diverged.
+   * @throws Faulted
+   */
+  storeHighWatermark(): void
+  /**
    * Proposes a change of `log.manifest`, which lists the partition's records in the object store. Resolves when the
    * change is committed and applied. The change has no effect if it does not fit the manifest by then, or if another
    * change was proposed first. Needs feature level 4.

@@ -131,6 +131,7 @@ export class FakeReplica implements Replica {
   advance(): void {
     for (const listener of this.#listeners) listener(this)
   }
+  storeHighWatermark(): void {}
   advanceLogStart(offset: number): Promise<number> {
     if (offset <= this.start) return Promise.resolve(this.start)
     this.start = offset

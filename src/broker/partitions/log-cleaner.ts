@@ -223,6 +223,8 @@ export class LogCleaner extends BackgroundLoop {
     const time = this.#options.timeOf(partition)
     const expiryTimeOf = this.#observeHorizons(partition, time).expiryTimes(time, deleteRetentionMs)
     try {
+      // The round applies the markers of transactions, which may lie above the clean offset.
+      replica.storeHighWatermark()
       const { bytesBefore, bytesAfter, recordsRemoved, malformed } = await replica.maintenance.compact({
         ...compactionLimitsOf(partition, partition.settings, time),
         nowMs: time.latestMs,

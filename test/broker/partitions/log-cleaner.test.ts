@@ -36,7 +36,13 @@ class DirtyPartition {
     this.topic = { name }
     this.settings = topicSettings(settingsOf({}), all)
     const log = this.#log()
-    this.replica = { fault: null, log, maintenance: log, space: { state: 'available' } }
+    this.replica = {
+      fault: null,
+      log,
+      maintenance: log,
+      space: { state: 'available' },
+      storeHighWatermark() {},
+    }
   }
 
   damaged(fault: Faulted): void {
