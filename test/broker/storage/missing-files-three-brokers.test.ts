@@ -33,7 +33,9 @@ async function checkLoss(t: Test, cluster: SimulatedCluster, loss: Loss, before:
   await third
   await cluster.pass(severalElectionsMs)
   const quarantined = cluster.eventsOf(2, 'partition.quarantined')
-  assertVerdict(t, loss, quarantined.length > 0)
+  // A replica that only lacks a closed segment stays open, and fetches those batches from the others.
+  const withHoles = new Set(cluster.eventsOf(2, 'partition.read.failed').map(({ partition }) => partition))
+  assertVerdict(t, loss, quarantined.length + withHoles.size > 0)
   for (const { message } of quarantined) assertNamesFile(t, loss, message)
   const all = await cluster.withClient((client) => client.admin().listTopics({ internal: true }))
   const leaderless = all
@@ -43,7 +45,10 @@ async function checkLoss(t: Test, cluster: SimulatedCluster, loss: Loss, before:
   t.strictSame(leaderless.sort(), silent.sort(), 'a replica votes unless it has lost something')
 
   await cluster.start(1)
-  await cluster.until(() => cluster.eventsOf(2, 'partition.repaired').length === quarantined.length)
+  await cluster.until(() => {
+    const repaired = cluster.eventsOf(2, 'partition.repaired').map(({ partition }) => partition)
+    return [...silent, ...withHoles].every((partition) => repaired.includes(partition))
+  })
   await cluster.untilInSync()
   await cluster.stop(1)
   t.strictSame(await readEverything(cluster), before, 'brokers 2 and 3 serve everything')
