@@ -338,9 +338,9 @@ export class StateChecker {
     const { name, log } = member
     const node = brokerOf(raft.id)
     if (member.fault !== null) {
-      // The fault may have interrupted a truncation, which is then done in part.
+      // The fault may have interrupted a truncation or an installation, which is then done in part.
       const last = this.#quorums.get(name)?.members.get(raft.id)
-      if (last?.member === member && raft.truncations !== last.truncations)
+      if (last?.member === member && (raft.truncations !== last.truncations || raft.isInstalling))
         last.durable = Math.min(last.durable, log.durablePosition)
       return
     }
