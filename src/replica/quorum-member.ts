@@ -111,7 +111,10 @@ export class QuorumMember implements Replica, HostedMember {
     return this.#raft.epoch
   }
   get leaderId(): number {
-    return this.isOpen ? brokerOf(this.#raft.leaderId) : -1
+    return this.isOpen ? this.lastLeaderId : -1
+  }
+  get lastLeaderId(): number {
+    return brokerOf(this.#raft.leaderId)
   }
   get hasLeader(): boolean {
     return this.isOpen && this.#raft.hasLeader(this.#context.host.nowMs())

@@ -24,6 +24,8 @@ export interface Replica {
   readonly epoch: number
   /** -1 when unknown. */
   readonly leaderId: number
+  /** As `leaderId`, but a replica that has failed keeps the one that it knew. */
+  readonly lastLeaderId: number
   /** See `Raft.hasLeader`. */
   readonly hasLeader: boolean
   /** The brokers that vote. During a change these are the new voters, although the old ones must agree too. */

@@ -111,6 +111,9 @@ export class FakeReplica implements Replica {
     }
     this.advance()
   }
+  get lastLeaderId(): number {
+    return this.leaderId
+  }
   /** Makes another broker the leader. */
   resign(leaderId: number, epoch: number): void {
     this.role = 'follower'

@@ -73,6 +73,7 @@ t.test('a failed sync: never acknowledged, never tried again, offline (R-15)', a
   t.equal(replica.highWatermark, 1, 'what was committed stays readable')
   t.same(await valuesOf(replica), ['safe'])
   t.match(replica.fault, { source: 'disk' })
+  t.match(replica, { leaderId: -1, lastLeaderId: 1 }, 'it remembers the leader that clients were told of')
   t.equal(advances, 1, 'listeners hear of it')
   t.match(
     broker.events.filter(({ event }) => event === 'replica.faulted'),

@@ -133,7 +133,7 @@ export class LeadershipBroadcast implements PartitionListener {
    * Saves the leader that this replica knows in the table. Clients may have been told of it, and the epoch that they
    * see must not go back.
    */
-  partitionClosing({ topic, index, replica: { leaderId, epoch } }: Partition): void {
+  partitionClosing({ topic, index, replica: { lastLeaderId: leaderId, epoch } }: Partition): void {
     const { leaders } = this.#options
     if (leaderId >= 0 && epoch > (leaders.of(topic.id, index)?.epoch ?? -1))
       leaders.update(topic.id, index, { leaderId, epoch, isr: [leaderId] })
