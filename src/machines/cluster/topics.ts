@@ -36,6 +36,12 @@ export function createTopic(
   if (existing !== undefined) {
     throw new Refused('TOPIC_ALREADY_EXISTS', `topic '${command.name}' exists`)
   }
+  // An id names one history. A broker that has missed the deletion would take its old files for those of the new topic.
+  if (state.deletedTopics.has(command.freshId))
+    throw new Refused(
+      'UNKNOWN_TOPIC_OR_PARTITION',
+      `topic '${command.name}' was created, and has been deleted since`,
+    )
   checkNewTopicName(state, command.name)
   const configs = new Map(
     [...command.configs].map(([name, value]) => [name, storedTopicConfig(state, name, value)]),

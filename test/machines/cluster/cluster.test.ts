@@ -122,6 +122,15 @@ t.test('topics: made, found by name and id, widened, configured, deleted', async
   t.match(ask(state, { type: 'deleteTopic', id: orders?.id ?? '' }), { refused: 'UNKNOWN_TOPIC_ID' })
 })
 
+t.test('a creation that is sent again after the deletion of its topic does not reuse the id', async (t) => {
+  const state = formed()
+  ask(state, topic('orders', { freshId: uuid(77) }))
+  ask(state, { type: 'deleteTopic', id: uuid(77) })
+  t.match(ask(state, topic('orders', { freshId: uuid(77) })), { refused: 'UNKNOWN_TOPIC_OR_PARTITION' })
+  t.equal(state.topics.byName('orders'), undefined)
+  t.match(ask(state, topic('orders', { freshId: uuid(78) })), { reply: { id: uuid(78) } })
+})
+
 t.test('a topic with snapshots has a second one that holds them, with the same partitions', async (t) => {
   const state = formed(3)
   const snapshot = new Map([['cleanup.policy', 'snapshot']])
