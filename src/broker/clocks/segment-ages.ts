@@ -5,6 +5,7 @@
 import { partitionPoint } from '../../base/binary-search.ts'
 import type { SegmentSummary } from '../../log/log.ts'
 import type { AgedSegment } from '../../log/segment/summary.ts'
+import type { RemoteRange } from '../../log/state/manifest.ts'
 import { clockToleranceMs } from './steady-clock.ts'
 import type { Present } from './time-range.ts'
 
@@ -20,22 +21,30 @@ export interface PartitionTime extends Present {
 }
 
 export class SegmentAges {
-  /** In the order of their offsets, and at most one for each segment. */
+  /** In the order of their offsets, and at most one for each segment or object with records. */
   #sightings: readonly Sighting[] = []
 
   /** Notes the committed segments whose time lies in the future. The others may still be replaced. */
-  observe(segments: readonly SegmentSummary[], highWatermark: number, present: Present): void {
+  observe(
+    segments: readonly (SegmentSummary | RemoteRange)[],
+    highWatermark: number,
+    present: Present,
+  ): void {
     const nowMs = present.earliestMs > -Infinity ? present.earliestMs : present.latestMs
     if (this.#sightings.length === 0 && segments.every(({ lastAppendMs }) => lastAppendMs <= nowMs)) return
     const sightings = new Set<Sighting>()
     // A segment is at least as old as the next one with a credible time.
     let laterAgeMs = 0
-    for (const { endOffset, bytes, lastAppendMs } of segments.toReversed()) {
+    for (const segment of segments.toReversed()) {
+      const { baseOffset, endOffset, bytes, lastAppendMs } = segment
       if (endOffset > highWatermark || bytes === 0) continue
       const known = this.#sightingOf(endOffset)
       if (known !== undefined) sightings.add(known)
       else if (lastAppendMs > nowMs) sightings.add({ endOffset, atMs: present.monotonicMs - laterAgeMs })
       else laterAgeMs = nowMs - lastAppendMs
+      // The objects that an index object lists return to the manifest before they expire.
+      if ('kind' in segment && segment.kind === 'index')
+        for (const listed of this.#sightingsBetween(baseOffset, endOffset).reverse()) sightings.add(listed)
     }
     this.#sightings = [...sightings].reverse()
   }
@@ -52,10 +61,17 @@ export class SegmentAges {
   }
 
   #sightingOf(endOffset: number): Sighting | undefined {
+    return this.#sightings[this.#countBelow(endOffset)]
+  }
+
+  /** Returns the sightings whose end is above `from` and below `to`. */
+  #sightingsBetween(from: number, to: number): Sighting[] {
+    return this.#sightings.slice(this.#countBelow(from + 1), this.#countBelow(to))
+  }
+
+  #countBelow(endOffset: number): number {
     const sightings = this.#sightings
-    return sightings[
-      partitionPoint(sightings.length, (at) => (sightings[at] as Sighting).endOffset < endOffset)
-    ]
+    return partitionPoint(sightings.length, (at) => (sightings[at] as Sighting).endOffset < endOffset)
   }
 }
 
