@@ -73,6 +73,8 @@ export class Audit {
       )
     )
       this.#recorder.count('accident: a copy is kept and named')
+    else if (this.#cluster.stateChecker.hasStartedOver && path.includes('/orphans/'))
+      this.#recorder.count('accident: a copy is kept, and named by the plan of a recovery')
     else this.#recorder.violate(`accident-unnamed: ${where} is kept in ${path}, which no event names`)
   }
 

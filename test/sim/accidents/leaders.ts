@@ -1,11 +1,15 @@
 /**
- * Waits until every partition has a leader after an accident. The run plays the operator in one case only: an only
- * replica that is known to be older than it was stays offline until its loss is accepted (docs/recovery.md).
+ * Waits until every partition has a leader after an accident. The run plays the operator in two cases only. In both, a
+ * replica is known to be older than it was: it is the only one, or a move has left no other complete copy in place
+ * ("Restored copies" in docs/reference/recovery.md).
  */
-import { brokerOf } from '../../../src/base/member.ts'
+import { brokerOf, memberOn } from '../../../src/base/member.ts'
 import { acceptLossName } from '../../../src/broker/storage/accepted-losses.ts'
+import { isVoter } from '../../../src/raft/membership.ts'
 import type { QuorumMember } from '../../../src/replica/quorum-member.ts'
+import type { Machine } from '../../support/machine.ts'
 import { sleep } from '../context.ts'
+import { Media } from '../damage/media.ts'
 import { formatMembers } from '../invariants.ts'
 import { createFile, type OnCallOptions, recoverCluster } from '../life-cycle/on-call.ts'
 import { imageOn } from '../replica-views.ts'
@@ -28,7 +32,9 @@ export async function awaitLeaders(options: OnCallOptions, rolledBack: readonly 
     const outages = await outagesIn(options)
     if (typeof outages === 'string') return outages
     // The operator waits for all other partitions, because a restart or a recovery could hide their faults.
-    const other = outages.find((outage) => !isOlderOnlyReplica(outage, rolledBack))
+    const other = outages.find(
+      (outage) => !isOlderOnlyReplica(outage, rolledBack) && !lacksPlacedCopy(outage, rolledBack, options),
+    )
     if (other === undefined && outages.length > 0 && clock.monotonic() - sinceMs > patienceMs) {
       recorder.count('accident: an operator accepts an older only replica')
       await acceptLosses(options, outages)
@@ -72,6 +78,35 @@ function isOlderOnlyReplica(
   const nodes = members.map(brokerOf)
   const [node = -1, ...others] = reassignment?.from ?? nodes
   return others.length === 0 && rolledBack.includes(node) && replicas[nodes.indexOf(node)] === undefined
+}
+
+/** Whether a member was given up as an older copy, and the newest other log is released or was still being copied. */
+function lacksPlacedCopy(
+  { quorum, members, replicas }: Outage,
+  rolledBack: readonly number[],
+  { cluster }: OnCallOptions,
+): boolean {
+  const isGivenUp = (member: number, at: number): boolean =>
+    replicas[at] === undefined && rolledBack.includes(brokerOf(member))
+  const open = replicas.filter((replica) => replica !== undefined)
+  const [complete = [], unfinished = []] = [true, false].map((isComplete) =>
+    open
+      .filter(({ membership, member }) => isVoter(membership, member) === isComplete)
+      .map(({ log }) => log.end),
+  )
+  const released = cluster.machines
+    .filter(({ nodeId }) => memberOn(members, nodeId) === undefined)
+    .flatMap((machine) => storedEnds(machine, quorum))
+  return members.some(isGivenUp) && Math.max(-1, ...released, ...unfinished) >= Math.max(0, ...complete)
+}
+
+/** Returns the end offset of each log of a partition in a broker's files. */
+function storedEnds({ disk, mount, dataDir }: Machine, quorum: string): number[] {
+  const partitions = `${dataDir}/partitions`
+  return mount
+    .list(partitions)
+    .filter((name) => name === quorum || name.startsWith(`${quorum}.`))
+    .map((name) => new Media().intactBatches(disk, `${partitions}/${name}`).at(-1)?.endOffset ?? 0)
 }
 
 function describe({ key, members, revision, replicas }: Outage): string {
