@@ -1,11 +1,12 @@
 /** The simulation excuses a hole only if an intact copy is left, and the manual says that it cannot be used. */
 import t from 'tap'
-import { type Copy, copyOf, flip } from '../../log/damage/replicas.ts'
+import { type Copy, copyOf, flip, placeOf } from '../../log/damage/replicas.ts'
 import { append, Bench, directory, startEpoch } from '../../log/fixture.ts'
 import { Media } from './media.ts'
 import { whyNoCopyIsUsable } from './unusable-copies.ts'
 
 const lastByteOfOffset = 7
+const magicAt = 16
 
 /** Judges a replica that lacks offset 2, and a peer that was set aside after `damage`. */
 async function judge(damage: (peer: Copy) => void) {
@@ -32,6 +33,19 @@ t.test('a lone batch that no header confirms excuses the hole', async (t) => {
     flip(peer, 1)
   })
   t.equal(reason, 'a lone batch')
+})
+
+t.test('the last intact batches excuse the hole if no header before or after them is theirs', async (t) => {
+  const damageLast = (peer: Copy) => {
+    const { path, position } = placeOf(peer, 4)
+    peer.bench.disk.damage(path, (bytes) => bytes.fill(0, position, position + magicAt + 1))
+  }
+  const reason = await judge((peer) => {
+    flip(peer, 1)
+    damageLast(peer)
+  })
+  t.equal(reason, 'a last run between damage')
+  t.equal(await judge(damageLast), null)
 })
 
 t.test('a copy that a neighbor confirms does not excuse the hole', async (t) => {

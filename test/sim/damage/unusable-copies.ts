@@ -34,6 +34,7 @@ export function whyNoCopyIsUsable(replicas: readonly ReplicaFiles[]): string | n
 
 function whyUnusable(copy: StoredBatch, source: ReplicaFiles, damaged: ReplicaFiles): string | null {
   if (isLone(copy, source)) return 'a lone batch'
+  if (isInLastRun(copy, source)) return 'a last run between damage'
   if (cannotCompact(source, damaged) || cannotCompact(damaged, source))
     return 'a new replica that cannot compact'
   if (source.isKept && isCompacted(bytesOf(copy, source)) && hasDiverged(source, damaged))
@@ -56,6 +57,23 @@ function isLone({ segment, from, to, endOffset }: StoredBatch, { disk, intact }:
   const nextOffset =
     to + batch.batchHeaderSize <= bytes.length ? batch.baseOffset(bytes, to) : segment.nextBaseOffset
   return nextOffset !== endOffset
+}
+
+/** Whether a batch is among the last intact ones of a log, which damage precedes and a header with a wrong offset follows. */
+function isInLastRun(copy: StoredBatch, { disk, intact }: ReplicaFiles): boolean {
+  const last = intact.at(-1)
+  const first = intact.findLast(
+    (one, at) => one.segment !== intact[at - 1]?.segment || one.from !== intact[at - 1]?.to,
+  )
+  if (first === undefined || last === undefined || first.from === 0 || copy.offset < first.offset)
+    return false
+  if (last.segment.nextBaseOffset !== undefined) return false
+  const header = disk.bytesOf(last.segment.path).subarray(last.to, last.to + batch.batchHeaderSize)
+  if (header.every((byte) => byte === 0)) return false
+  return (
+    header.length < batch.batchHeaderSize ||
+    (batch.baseOffset(header, 0) !== last.endOffset && batch.magic(header, 0) !== batch.currentMagic)
+  )
 }
 
 /** Whether damage keeps a new replica from compacting as far as `peer` has removed tombstones. */
