@@ -118,9 +118,9 @@ export class LogTrimmer implements TurnWatcher {
   }
 
   /**
-   * Called when this replica wins an election. A log that was installed from a leader whose log start lies inside a
-   * batch ends below its start offset until that batch arrives. If an accepted loss makes it the leader's
-   * log first, new records would get offsets that nobody can read. An empty batch therefore replaces the missing one.
+   * Appends an empty batch if this replica has won an election with a log that ends below its log start offset. New
+   * records would otherwise get offsets that nobody can read. A new replica is in that state until it has received the
+   * batch that contains the log start offset, and an accepted loss can let it be elected before then.
    */
   fillToLogStart(): void {
     const { log, raft } = this.#context

@@ -24,7 +24,7 @@ export interface Replica {
   readonly epoch: number
   /** -1 when unknown. */
   readonly leaderId: number
-  /** As `leaderId`, but a replica that has failed keeps the one that it knew. */
+  /** The leader of `epoch`, or -1. Unlike `leaderId`, it stays after the replica has failed, because clients may know it. */
   readonly lastLeaderId: number
   /** See `Raft.hasLeader`. */
   readonly hasLeader: boolean

@@ -2,6 +2,7 @@
 import t from 'tap'
 import type { DiskFault, DiskOperation } from '../../src/testkit/world/sim-disk.ts'
 import { append, Bench, flush, startEpoch, votersControlEntry } from './fixture.ts'
+import { lengthenJournal } from './long-journal.ts'
 
 /** Shorter than the 500 ms after which a replica syncs a stalled log. */
 async function pause(bench: Bench): Promise<void> {
@@ -22,11 +23,7 @@ async function logWithLongJournal(seed: number, segmentBytesMax: number) {
   })
   const log = await bench.open()
   startEpoch(log)
-  for (let i = 0; i < 200; i++) {
-    append(log)
-    log.appendControlEntry({ kind: 'logStart', offset: 0 }, log.lastEpoch)
-    await flush(log)
-  }
+  await lengthenJournal(log)
   for (let i = 0; i < 30; i++) append(log)
   await flush(log)
   hooks.fault = ({ kind }) => (kind === 'syncFolder' ? { code: 'EMFILE' } : undefined)

@@ -25,7 +25,7 @@ export interface IntactRun extends OffsetRange {
 
 export interface SurveyedSegment {
   readonly baseOffset: number
-  /** The intact runs that reach the offset from which the log was surveyed. */
+  /** The segment's runs of intact batches, except those that end before the offset at which the survey began. */
   readonly runs: readonly IntactRun[]
   /** Whether it has bytes other than intact batches and preallocated zeros. */
   readonly isCorrupt: boolean

@@ -32,7 +32,8 @@ export async function mayHaveOnlyCopy(
   const { segments, controlEntries, bounds, scannedFrom } = checked
   const lowest = lowestOffset(written)
   if (segments.some(({ holes = [] }) => holes.some(({ to }) => to.offset > lowest))) return true
-  // A deletion on a full disk can pass the end of the last file. A replay would find no batch to continue then.
+  // On a full disk, a deletion can move the log start past the end of the last segment. The later batches in the
+  // write-ahead log then continue no stored batch, so a replay would skip them.
   const end = segments.at(-1)?.totals.endOffset ?? Infinity
   if (end <= bounds.baseOffset && lastWrittenEnd(written) > end) return true
   if (lowest >= scannedFrom) return false

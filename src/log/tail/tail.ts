@@ -44,7 +44,10 @@ export class UnwrittenTail implements TailFacts, FlushedLog {
   #state: TailState = 'idle'
   #stall: OutOfResources | null = null
   #isStallReported = false
-  /** Whether the disk queue holds a call of `#endWaits` that has not begun. One call serves all waiting batches. */
+  /**
+   * Whether a call of `#endWaits` is waiting in the disk queue. That call serves all waiting batches, so a second one
+   * would only delay the log's syncs.
+   */
   #isEndOfWaitsQueued = false
   /** A flush is requested for the batches below this offset. */
   #requestedOffset = 0

@@ -1,6 +1,7 @@
 /** A batch must not reach its segment while the control entry before it is only in a journal whose rename is not durable. */
 import t from 'tap'
 import { append, Bench, directory, flush, startEpoch, votersControlEntry } from '../fixture.ts'
+import { lengthenJournal } from '../long-journal.ts'
 
 t.test('a power loss after the compaction of the journal keeps no batch without its entry', async (t) => {
   for (let seed = 1; seed <= 20; seed++) {
@@ -12,11 +13,7 @@ t.test('a power loss after the compaction of the journal keeps no batch without 
     })
     const log = await bench.open()
     startEpoch(log)
-    for (let i = 0; i < 200; i++) {
-      append(log)
-      log.appendControlEntry({ kind: 'logStart', offset: 0 }, log.lastEpoch)
-      await flush(log)
-    }
+    await lengthenJournal(log)
     append(log)
     await flush(log)
     const { end, endPosition } = log
