@@ -26,6 +26,8 @@ const replicaSchema = Type.Object({
    * an earlier replica on the same broker, so the recovery must not count it as that voter.
    */
   isPartial: Type.Boolean(),
+  /** Set if a doubtful tail was truncated, so that it may lack records that it has acknowledged. */
+  isInDoubt: Type.Optional(Type.Literal(true)),
   /** Set if opening the log has found damaged batches. */
   hasHoles: Type.Optional(Type.Literal(true)),
   /** The offset of the first of them. An export of release 0.9 lacks it. */
@@ -105,7 +107,7 @@ export function checkInspection(value: unknown, source: string): Inspection {
 }
 
 function describe(broker: StoppedBroker, name: string, log: Log): InspectedReplica {
-  const { kind } = broker.directory.standings.of(name)
+  const { kind, isInDoubt } = broker.directory.standings.of(name)
   const { lastEpoch, endPosition } = log
   const newest = membershipsIn(log.controlEntriesBetween(0, log.endPosition)).at(-1)
   const membership =
@@ -117,7 +119,15 @@ function describe(broker: StoppedBroker, name: string, log: Log): InspectedRepli
   const isPartial = kind === 'standIn' || (mayBeCopy && isUnfinished(broker, log))
   const hasHoles = log.lacksProducerStates || log.damage.length > 0
   const damage = hasHoles && { hasHoles, intactEnd: log.damage[0]?.offset ?? 0, holes: [...log.damage] }
-  return { lastEpoch, endPosition, endOffset: log.end, membership, isPartial, ...damage }
+  return {
+    lastEpoch,
+    endPosition,
+    endOffset: log.end,
+    membership,
+    isPartial,
+    ...(isInDoubt && { isInDoubt }),
+    ...damage,
+  }
 }
 
 /**

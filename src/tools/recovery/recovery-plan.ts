@@ -220,15 +220,18 @@ function lossOf(
   // earlier one on its broker (replicas/earlier-copies.ts).
   const mayBeOther = ({ member, endPosition }: Copy): boolean =>
     incarnationOf(member) === 0 && !kept.includes(member) && (endPosition === 0 || adding.includes(member))
-  const present = (set: readonly number[]): number =>
-    copies.filter((copy) => set.includes(copy.member) && !copy.isPartial && !mayBeOther(copy)).length
+  const present = (set: readonly number[]): Copy[] =>
+    copies.filter((copy) => set.includes(copy.member) && !copy.isPartial && !mayBeOther(copy))
   const sets = outgoing.length > 0 ? [voters, outgoing] : [voters]
   const canElect =
-    sets.flat().includes(best.member) && sets.every((set) => present(set) >= majority(set.length))
+    sets.flat().includes(best.member) && sets.every((set) => present(set).length >= majority(set.length))
   if (canElect && voters.every((voter) => members.includes(voter))) return null
   // Every commit has reached a survivor if the lost voters are not a majority. In a joint configuration that must hold
-  // for both sets, because the lost brokers may have completed the change, or dropped it.
-  return sets.every((set) => set.length - present(set) < majority(set.length)) ? 'none' : 'tail'
+  // for both sets, because the lost brokers may have completed the change, or dropped it. A voter in doubt may have lost
+  // a commit too.
+  const certain = (set: readonly number[]): Copy[] =>
+    present(set).filter(({ isInDoubt }) => isInDoubt !== true)
+  return sets.every((set) => set.length - certain(set).length < majority(set.length)) ? 'none' : 'tail'
 }
 
 /** Returns the survivor's copy of a log as a list of one, or an empty list if it is damaged or lost. */

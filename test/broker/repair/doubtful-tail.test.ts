@@ -309,3 +309,11 @@ t.test('a torn copy keeps its damaged last batch until the log start has passed 
     }
   }),
 )
+
+t.test('a recovery from the one survivor of two reports a loss if that replica is in doubt', (t) =>
+  SimulatedCluster.run({ ...three, brokers: 2 }, async (cluster) => {
+    await loseSector(cluster)
+    const { partitions } = await recover(cluster.clock, [cluster.machine(1)], { skipOffsets: 1000 })
+    t.match(partitions, [{ topic: 'orders', loss: 'tail', endOffset: 1, nextOffset: 1001 }])
+  }),
+)

@@ -47,8 +47,8 @@ export const disasterBugs: readonly Bug[] = [
     edits: [
       edit(
         'tools/recovery/recovery-plan',
-        'present(set) >= majority(set.length)',
-        'present(set) >= set.length / 2',
+        'present(set).length >= majority(set.length)',
+        'present(set).length >= set.length / 2',
       ),
     ],
   },
