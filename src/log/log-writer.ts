@@ -5,6 +5,7 @@
 import { assert } from '../base/assert.ts'
 import { Faulted, OutOfResources } from '../base/errors.ts'
 import * as batch from '../records/batch.ts'
+import { syncDamagedSegments } from './damage/damage-file.ts'
 import { syncFailedName } from './files/names.ts'
 import type { ControlEntry, NewStart } from './log.ts'
 import type { LogParts } from './log-parts.ts'
@@ -268,6 +269,7 @@ export class LogWriter {
     // Seal the active segment without syncing its index: the next opening checks that index.
     if (isAtRest()) diskQueue.guardSync(() => segments.active?.seal())
     await this.#syncOnce(kind)
+    if (segments.list.some(({ holes }) => holes.length > 0)) await syncDamagedSegments(this.#parts.context)
     if (!isAtRest() || tail.isClosed || this.lacksProducerStates) return
     diskQueue.guardSync(() =>
       cleanMarker.write({

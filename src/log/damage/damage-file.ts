@@ -1,6 +1,6 @@
 /**
  * The file `damaged-segments` names the segments that have holes, so that a restart does not hide them until the scrubber
- * returns. It is only a hint, so it is not synced and its faults are ignored.
+ * returns. It is only a hint, so its faults are ignored, and it is synced only before a clean marker.
  *
  *     uint32 crc32c of the rest, uint8 version, uint32 count, int64 base offsets
  */
@@ -34,6 +34,17 @@ export function writeDamagedSegments(log: LogFiles, baseOffsets: readonly number
   try {
     log.disk.remove(path)
     if (baseOffsets.length > 0) overwriteFile(log, path, withChecksum(writer.finish()))
+  } catch (error) {
+    if (!(error instanceof Faulted)) throw error
+  }
+}
+
+/** Makes the file durable. A clean marker vouches for all segments, so only this file tells of their holes after it. */
+export async function syncDamagedSegments({ disk, files, directory }: LogFiles): Promise<void> {
+  try {
+    const file = files.open(`${directory}/${damagedSegmentsName}`, 'write', 'control')
+    await file.sync().finally(() => file.close())
+    await disk.syncFolder(directory)
   } catch (error) {
     if (!(error instanceof Faulted)) throw error
   }

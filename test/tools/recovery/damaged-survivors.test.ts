@@ -16,8 +16,9 @@ const settings = {
 const run = (
   brokers: number,
   scenario: (cluster: SimulatedCluster, records: string[], segments: string[]) => Promise<void>,
+  seed?: number,
 ) =>
-  SimulatedCluster.run({ brokers, settings }, async (cluster) => {
+  SimulatedCluster.run({ brokers, settings, ...(seed && { seed }) }, async (cluster) => {
     await cluster.start()
     const directory = await cluster.createTopic('orders', brokers)
     await cluster.produce('orders', values('a', 40))
@@ -93,3 +94,23 @@ t.test('the damaged copy of a survivor that is not the source does not expire', 
     t.strictSame(await cluster.consume('orders'), ['0 b'])
   }),
 )
+
+t.test('a plan still names a missing segment after a dry run and a power loss', async (t) => {
+  for (let seed = 1; seed <= 6; seed++)
+    await run(
+      3,
+      async (cluster, _, [, second = '']) => {
+        const machine = cluster.machine(1)
+        await cluster.remove(1, second)
+        machine.syncDisk()
+        const holes = () =>
+          withStopped(cluster.clock, [machine], async ([broker]) =>
+            Object.values((await inspect(broker!)).replicas).flatMap((replica) => replica?.holes ?? []),
+          )
+        t.match(await holes(), [{ offset: baseOf(second) }])
+        machine.losePower()
+        t.match(await holes(), [{ offset: baseOf(second) }], `seed ${seed}`)
+      },
+      seed,
+    )
+})
