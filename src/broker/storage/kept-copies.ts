@@ -30,7 +30,7 @@ export interface KeptCopy {
 export const waitsForOperator = ({ reason }: KeptCopy): boolean => reason === 'loss' || reason === 'orphan'
 
 export function keptPath(dataDir: string, { name, keptAtMs, reason }: Omit<KeptCopy, 'path'>): string {
-  const path = `${dataDir}/${reason === 'orphan' ? 'orphans' : 'damaged'}/${name}.${keptAtMs}`
+  const path = `${dataDir}/${reason === 'orphan' ? 'orphans' : 'damaged'}/${name}.${Math.floor(keptAtMs)}`
   return reason === 'loss' || reason === 'orphan' ? path : `${path}.${reason}`
 }
 
