@@ -52,7 +52,7 @@ export {
   partitionsOf,
 } from './connection/metadata.ts'
 export { type AbortedTransaction, AbortedTransactions } from './consumer/aborted-transactions.ts'
-export { fetchPartition } from './consumer/fetch-partition.ts'
+export { fetchPartition, nothingFetched } from './consumer/fetch-partition.ts'
 export { commitOffsets, outsideGroup, storedOffsets } from './consumer/group-offsets.ts'
 export { listOffsets } from './consumer/list-offsets.ts'
 export {

@@ -124,3 +124,29 @@ t.test('a recovery that has failed can be repeated', async (t) => {
   t.match(await lograft(words), { code: 0 })
   t.equal(await valuesOf('keyed'), 'abc')
 })
+
+t.test('a recovery appends the records that a repair has given up', async (t) => {
+  const policies = { plain: 'delete', table: 'compact' }
+  const copies: string[] = []
+  for (const [topic, policy] of Object.entries(policies)) {
+    await run('topic', 'create', topic, '--config', `cleanup.policy=${policy}`)
+    for (const line of ['1:one', '2:two', '3:three'])
+      await runWithInput(line, 'produce', topic, '--key-separator', ':')
+    copies.push(`${String((await json('topic', 'describe', topic))[0]?.topicId)}-0`)
+  }
+  await node.stop()
+  for (const name of copies) {
+    const directory = join(node.dataDir, 'partitions', name)
+    cpSync(directory, join(node.dataDir, 'damaged', `${name}.5000`), { recursive: true })
+    const segment = join(directory, '00000000000000000000.log')
+    const bytes = readFileSync(segment)
+    writeFileSync(segment, bytes.fill(0, bytes.indexOf('two'), bytes.indexOf('two') + 3))
+    t.match(await lograft(['log', 'repair', node.dataDir, '--yes']), { code: 0 })
+  }
+  await node.start()
+  for (const name of copies)
+    for (const _ of ['first', 'repeated'])
+      await run('log', 'recover', join(node.dataDir, 'damaged', `${name}.5000`), '--yes')
+  t.equal(await valuesOf('plain'), 'onethreetwo')
+  t.equal(await valuesOf('table'), 'onethree', 'compaction may have left such a gap')
+})

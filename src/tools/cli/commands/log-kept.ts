@@ -30,6 +30,7 @@ import { type ConfirmFlags, confirm } from '../confirm.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { byteSize, count } from '../format.ts'
 import { offlineWorld } from '../offline-world.ts'
+import { PartitionGaps } from '../partition-gaps.ts'
 import { print, printJson, printMessage, printTable } from '../terminal.ts'
 import { type ClientFlags, withClientOptions } from '../with-client.ts'
 import { expandedBytesMax } from './log.ts'
@@ -168,7 +169,10 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
     flags.fromOffset === undefined && own !== undefined && partition < own.partitions.length
       ? { topic: own.name, partition }
       : null
-  // A batch is in the partition if it lies below the end that its epoch has there.
+  const [first] = origin === null ? [] : await client.admin().listOffsets([{ ...origin, at: 'beginning' }])
+  const logStart = first?.offset ?? 0
+  const gaps = origin && new PartitionGaps(cluster, { ...origin, topicId: own?.topicId ?? '' })
+  // A batch is in the partition if it lies below the end that its epoch has there, and not in a gap.
   const sharedEnds = new Map<number, number>()
   const isMissing = async ({ leaderEpoch, lastOffset }: BatchSummary): Promise<boolean> => {
     if (origin === null) return lastOffset >= (flags.fromOffset ?? 0)
@@ -177,10 +181,9 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
       const end = await cluster.retry(`the epochs of ${origin.topic}`, () => epochEndOf(cluster, place))
       sharedEnds.set(leaderEpoch, end.leaderEpoch === leaderEpoch ? end.endOffset : 0)
     }
-    return lastOffset >= (sharedEnds.get(leaderEpoch) ?? 0)
+    if (lastOffset >= (sharedEnds.get(leaderEpoch) ?? 0)) return true
+    return lastOffset >= logStart && (await gaps?.has(lastOffset)) === true
   }
-  const [first] = origin === null ? [] : await client.admin().listOffsets([{ ...origin, at: 'beginning' }])
-  const logStart = first?.offset ?? 0
   const recovered = new RecoveredRanges(offlineWorld(copy.path).disk, copy, target.topicId)
   const survey = await surveyCopy(batchesIn(copy, flags), isMissing, recovered, logStart)
   const { isCommitted, records, isRecovered, uncommitted, uncompared, missingFrom, corruptPlaces } = survey
