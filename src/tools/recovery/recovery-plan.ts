@@ -202,10 +202,10 @@ function planTopic(
 function usableAmong(copies: readonly Copy[], topic: string): readonly Copy[] {
   const whole = copies.filter(({ hasHoles }) => hasHoles !== true)
   const wholeEnd = Math.max(0, ...whole.map(({ endOffset }) => endOffset))
+  if (!hasMachine(topic))
+    return copies.filter((copy) => whole.includes(copy) || (copy.intactEnd ?? 0) >= wholeEnd)
   const longer = copies.filter(({ intactEnd = 0 }) => intactEnd > wholeEnd)
-  if (hasMachine(topic))
-    return [...whole, ...longer.map((one) => ({ ...one, endOffset: one.intactEnd ?? 0 }))]
-  return wholeEnd > 0 ? [...whole, ...longer] : copies
+  return [...whole, ...longer.map((one) => ({ ...one, endOffset: one.intactEnd ?? 0 }))]
 }
 
 /** Returns what is lost if `best` becomes the only voter; null when the quorum can still elect a leader by itself. */

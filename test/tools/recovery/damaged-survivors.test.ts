@@ -114,3 +114,25 @@ t.test('a plan still names a missing segment after a dry run and a power loss', 
       seed,
     )
 })
+
+t.test('a copy that has stalled at a hole does not replace the log that has the later records', (t) =>
+  run(3, async (cluster, records, [first = '', second = '', third = '']) => {
+    const directory = first.slice(0, first.lastIndexOf('/'))
+    await cluster.remove(1, second)
+    for (const id of [2, 3]) await cluster.remove(id, directory)
+    cluster.acceptLoss(2, directory)
+    await cluster.start()
+    await cluster.pass(20_000)
+    await cluster.stop()
+    t.ok(cluster.files(2).has(first), 'broker 2 has copied the records before the hole')
+    await recover(
+      cluster.clock,
+      cluster.ids.map((id) => cluster.machine(id)),
+    )
+    await cluster.start()
+    t.strictSame(await cluster.consume('orders'), [
+      ...records.slice(0, baseOf(second)),
+      ...records.slice(baseOf(third)),
+    ])
+  }),
+)
