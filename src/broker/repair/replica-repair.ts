@@ -145,8 +145,12 @@ export class ReplicaRepair {
 
   #reportWaiting(isUnavailable: boolean, obstacle: Faulted | null): void {
     const { name: partition, replica } = this.#partition
+    const lack =
+      replica.voters.length > 1
+        ? 'no running broker has supplied them. Unless a stopped replica has them, see'
+        : 'no other replica has them. See'
     const reason = isUnavailable
-      ? 'no running broker has supplied them. Unless a stopped replica has them, see "Corrupt bytes" in docs/recovery.md'
+      ? `${lack} "Corrupt bytes" in docs/recovery.md`
       : (obstacle?.description ?? 'their segment cannot be replaced yet')
     const message = `the repair of ${partition} has to wait: ${damageOf(replica.log).description}, and ${reason}`
     this.#context.onEvent({ level: 'warn', event: 'partition.repair.waiting', message, partition })

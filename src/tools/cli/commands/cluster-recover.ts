@@ -165,7 +165,8 @@ function nextSteps({ survivors, lostBrokers }: RecoveryPlan, local: readonly Sto
           'Until then, topics with min.insync.replicas above 1 may reject writes with acks=all.',
         ]
       : []),
-    'Replaced copies of logs, also of the metadata, are moved to damaged/: delete them when the cluster is healthy.',
+    'Replaced copies of logs, also of the metadata, are moved to damaged/. They may have records that the partitions lack:',
+    'run lograft log recover on each copy of a topic that lograft log kept lists, before you delete it.',
     'Restart transactional producers: they are fenced, and their open transactions are aborted.',
   ]
 }
