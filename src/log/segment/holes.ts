@@ -154,7 +154,7 @@ async function searchBytes(
   search: HoleSearch,
   followed: ReadonlySet<number>,
 ): Promise<HoleEnd | null> {
-  // A repair keeps damaged batches after a stub, where no header contradicts their offsets any more.
+  // A repair keeps damaged batches after a stub, where no header contradicts the offset of a single one any more.
   const mayBeKept = await beginsWithStub(file, from)
   const unconfirmed: Run[] = []
   /** The runs that count, last first. */
@@ -166,7 +166,7 @@ async function searchBytes(
       accepted.push(run)
       break
     }
-    if (!mayBeKept && !followed.has(position)) unconfirmed.push(run)
+    if ((run.headers > 1 || !mayBeKept) && !followed.has(position)) unconfirmed.push(run)
     previousEnd = run.end.position
   }
   const end = { offset: search.endOffset, position: search.fileSize }
@@ -252,14 +252,17 @@ interface Run {
   readonly lastEpoch: number
 }
 
+/** The run ends with its segment, although in a kept copy the file may also have the first batches of the next one. */
 async function intactRun(file: Readable, from: OffsetPosition, search: HoleSearch): Promise<Run> {
-  let [headers, lastEpoch] = [0, -1]
+  let [headers, lastEpoch, end] = [0, -1, from]
   const onBatch = (buffer: Buffer, at: number): void => {
+    if (end.offset === search.endOffset) return
     headers++
     lastEpoch = batch.leaderEpoch(buffer, at)
+    end = { position: end.position + batch.batchSize(buffer, at), offset: batch.nextOffset(buffer, at) }
   }
-  const { position, nextOffset } = await scanFile(file, { ...search, ...from, onBatch })
-  return { headers, lastEpoch, start: from, end: { position, offset: nextOffset } }
+  await scanFile(file, { ...search, ...from, onBatch })
+  return { headers, lastEpoch, start: from, end }
 }
 
 /**

@@ -32,9 +32,15 @@ export function whyNoCopyIsUsable(replicas: readonly ReplicaFiles[]): string | n
   return null
 }
 
-function whyUnusable(copy: StoredBatch, source: ReplicaFiles, damaged: ReplicaFiles): string | null {
+/** Returns why nothing confirms that an intact batch is the one at its offset; null if something does. */
+export function whyUnconfirmed(copy: StoredBatch, source: ReplicaFiles): string | null {
   if (isLone(copy, source)) return 'a lone batch'
-  if (isInLastRun(copy, source)) return 'a last run between damage'
+  return isInLastRun(copy, source) ? 'a last run between damage' : null
+}
+
+function whyUnusable(copy: StoredBatch, source: ReplicaFiles, damaged: ReplicaFiles): string | null {
+  const unconfirmed = whyUnconfirmed(copy, source)
+  if (unconfirmed !== null) return unconfirmed
   if (cannotCompact(source, damaged) || cannotCompact(damaged, source))
     return 'a new replica that cannot compact'
   if (source.isKept && isCompacted(bytesOf(copy, source)) && hasDiverged(source, damaged))
