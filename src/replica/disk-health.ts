@@ -7,6 +7,7 @@
  *     suspect      the disk of another broker has done better     stay                 only on request
  *     degraded     the controller has demoted the broker for it   transfer             only on request
  *     hung         a call has missed the deadline                 resign, or hold      if no other can lead
+ *     lagging      a hang ends, during which others have worked   stay, but it forwards no change until its metadata is current
  *     fenced       the other brokers have continued without it    as for hung, and it refuses clients
  *     catchingUp   the disk of a fenced broker responds           stay, but it refuses clients until its metadata is current
  */
@@ -18,10 +19,10 @@ export interface DiskHang {
 }
 
 export type DiskCondition =
-  | { readonly kind: 'well' | 'degraded' | 'catchingUp' }
+  | { readonly kind: 'well' | 'degraded' | 'lagging' | 'catchingUp' }
   | { readonly kind: 'suspect'; readonly forMs: number }
-  /** `isSuspect` is false while all disks may hang together, which is no reason to avoid this one later. */
-  | { readonly kind: 'hung'; readonly hang: DiskHang; readonly isSuspect: boolean }
+  /** `next` follows the hang. It is 'well' while all disks may hang together, which is no reason to avoid this one later. */
+  | { readonly kind: 'hung'; readonly hang: DiskHang; readonly next: 'well' | 'suspect' | 'lagging' }
   | { readonly kind: 'fenced'; readonly hang: DiskHang }
 
 export type DiskObservation =
@@ -49,9 +50,10 @@ export function nextDiskCondition(state: DiskCondition, seen: DiskObservation): 
   if (seen.type === 'missedDeadline') {
     const hang = { sinceMs: seen.nowMs, workingPeers: new Set<number>() }
     if (state.kind === 'catchingUp') return { kind: 'fenced', hang }
-    return { kind: 'hung', hang, isSuspect: state.kind !== 'well' }
+    return { kind: 'hung', hang, next: state.kind === 'degraded' ? 'suspect' : state.kind }
   }
-  if (state.kind === 'catchingUp') return seen.type === 'caughtUp' ? newlySuspect : state
+  if (state.kind === 'catchingUp' || state.kind === 'lagging')
+    return seen.type === 'caughtUp' ? newlySuspect : state
   if (seen.type === 'outpaced') return state.kind === 'degraded' ? state : newlySuspect
   if (seen.type !== 'sampled') return state
   if (seen.isDemoted) return { kind: 'degraded' }
@@ -65,16 +67,14 @@ function duringHang(state: Extract<DiskCondition, { hang: DiskHang }>, seen: Dis
   if (seen.type === 'leftBehind') return { kind: 'fenced', hang: state.hang }
   if (seen.type === 'responded') {
     if (state.kind === 'fenced') return { kind: 'catchingUp' }
-    return state.isSuspect ? newlySuspect : well
+    return state.next === 'suspect' ? newlySuspect : { kind: state.next }
   }
   if (seen.type !== 'peerChecked') return state
   const workingPeers = new Set(state.hang.workingPeers)
   if (seen.isWorking) workingPeers.add(seen.broker)
   else workingPeers.delete(seen.broker)
   const hang = { ...state.hang, workingPeers }
-  return state.kind === 'hung'
-    ? { ...state, hang, isSuspect: state.isSuspect || seen.isWorking }
-    : { ...state, hang }
+  return state.kind === 'hung' && seen.isWorking ? { ...state, hang, next: 'lagging' } : { ...state, hang }
 }
 
 export class DiskHealth {
@@ -91,7 +91,16 @@ export class DiskHealth {
 
   /** Whether the disk has done far worse than another broker's, and has not been well for a probation since. */
   get isSlow(): boolean {
-    return this.#state.kind === 'hung' ? this.#state.isSuspect : this.#state.kind !== 'well'
+    return this.#afterHang !== 'well'
+  }
+
+  /** Whether other brokers may have changed the metadata during a hang, and this one has not caught up since. */
+  get mayLackMetadata(): boolean {
+    return this.#afterHang === 'lagging' || this.isFenced
+  }
+
+  get #afterHang(): DiskCondition['kind'] {
+    return this.#state.kind === 'hung' ? this.#state.next : this.#state.kind
   }
 
   get isFenced(): boolean {

@@ -39,3 +39,17 @@ t.test('a fence lasts until the broker has caught up on a disk that responds', a
   t.ok(after(...fenced, hangs, { type: 'caughtUp' }).isFenced)
   t.has(after(...fenced, { type: 'caughtUp' }), { isFenced: false, isSlow: true })
 })
+
+t.test(
+  'the metadata may be outdated from the first working peer until the broker has caught up',
+  async (t) => {
+    const lagging = [hangs, peer(true), responds] as const
+    t.notOk(after(hangs, peer(false), responds).mayLackMetadata)
+    t.has(after(...lagging, sample(600_000, 600_000)), { mayLackMetadata: true, isFenced: false })
+    t.ok(
+      after(...lagging, hangs, { type: 'caughtUp' }, responds).mayLackMetadata,
+      'also through a second hang',
+    )
+    t.has(after(...lagging, { type: 'caughtUp' }), { mayLackMetadata: false, isSlow: true })
+  },
+)

@@ -112,12 +112,15 @@ export class Commands {
   }
 
   /**
-   * The controller trusts this broker to have authorized a command. While the disk hangs and others continue, the image
+   * The controller trusts this broker to have authorized a command. During and just after a hung disk, the image
    * may lack the removal of a user or an ACL. Waiting would not help, because the request is not authorized again.
    */
   #checkImageIsCurrent(): void {
-    if ((this.#options.host.diskHealth.hang?.workingPeers.size ?? 0) > 0)
-      throw new Refused('NOT_CONTROLLER', 'the disk of this broker does not respond: use a different broker')
+    if (this.#options.host.diskHealth.mayLackMetadata)
+      throw new Refused(
+        'NOT_CONTROLLER',
+        'the disk of this broker does not respond, or has only just recovered: use a different broker',
+      )
   }
 
   async #attempt<T extends ForwardedCommand['type']>(

@@ -92,19 +92,19 @@ export class HungDisk {
 
   #begin(disk: DeadlineDisk): void {
     const { clock, host, onEvent } = this.#options
-    const { hang, isFenced } = host.diskHealth
+    const { hang, mayLackMetadata } = host.diskHealth
     if (hang !== null) return
     host.diskHealth.observe({ type: 'missedDeadline', nowMs: clock.monotonic() })
     this.#scope.setTimer(0, () => {
       const message =
         'the disk does not respond: brokers with a working disk take over the partitions that they can, and the rest reject or delay requests. Check the disk'
       onEvent({ level: 'warn', event: 'disk.hung', message })
-      // A fenced broker is still following its previous hang.
-      if (!isFenced) void this.#scope.retry(checkMs, () => this.#check(disk))
+      // A broker that has not caught up is still following its previous hang.
+      if (!mayLackMetadata) void this.#scope.retry(checkMs, () => this.#check(disk))
     })
   }
 
-  /** Resolves with true when the disk responds and the broker is not fenced. */
+  /** Resolves with true when the disk responds and the metadata is current. */
   async #check(disk: DeadlineDisk): Promise<boolean> {
     const { host, fenced } = this.#options
     const { diskHealth } = host
@@ -112,11 +112,12 @@ export class HungDisk {
       if (disk.poll() === 'hung') this.#continueHang(disk, diskHealth.hang)
       else this.#endHang(diskHealth.hang)
     }
-    if (!diskHealth.isFenced) return diskHealth.hang === null
-    fenced.announce(true)
+    if (!diskHealth.mayLackMetadata) return diskHealth.hang === null
+    const { isFenced } = diskHealth
+    if (isFenced) fenced.announce(true)
     if (diskHealth.hang === null && (await this.#catchUp())) diskHealth.observe({ type: 'caughtUp' })
-    if (diskHealth.isFenced || this.#scope.isCancelled) return false
-    fenced.announce(false)
+    if (diskHealth.mayLackMetadata || this.#scope.isCancelled) return false
+    if (isFenced) fenced.announce(false)
     return true
   }
 

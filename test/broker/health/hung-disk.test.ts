@@ -1,9 +1,10 @@
 // @slow
 import t from 'tap'
 import type { Client } from '../../../client/client.ts'
-import { errorCode } from '../../../src/base/error-codes.ts'
+import { errorCode, errorName } from '../../../src/base/error-codes.ts'
 import { onCluster, onTopic } from '../../../src/protocol/acl.ts'
 import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
+import { CreateAcls } from '../../../src/protocol/apis/create-acls.ts'
 import { DeleteTopics } from '../../../src/protocol/apis/delete-topics.ts'
 import { InitProducerId } from '../../../src/protocol/apis/init-producer-id.ts'
 import { WireClient } from '../../sim/wire-client.ts'
@@ -203,6 +204,40 @@ t.test('a broker with a hung disk forwards no change that its outdated ACLs allo
     end()
     await cluster.pass(1000)
     t.not(await cluster.leaderNamedBy(hung.nodeId, 'orders'), undefined, 'the topic remains')
+  }, withAcls),
+)
+
+t.test('a broker forwards no change after a short hang until it has the current ACLs', (t) =>
+  withCluster(async (cluster, client) => {
+    const { clock, net } = cluster
+    const { leader } = await client.admin().describeQuorum()
+    const hung = cluster.machine((leader % 3) + 1)
+    const wireTo = (host: string) =>
+      new WireClient({ net: net.at('client'), clock, host, port, timeoutMs: 5000 })
+    const end = hung.hangDisk(1)
+    const onlyRead = {
+      ...{ resourceType: 2, resourceName: 'orders', resourcePatternType: 3 },
+      ...{ principal: 'User:*', host: '*', operation: 3, permissionType: 3 },
+    }
+    const onlyDescribe = { ...onlyRead, resourceType: 4, resourceName: 'kafka-cluster', operation: 8 }
+    await wireTo(cluster.machine(leader).host).ask(CreateAcls, { creations: [onlyRead, onlyDescribe] }, 1)
+    await cluster.until(() => cluster.eventsOf(hung.nodeId, 'disk.hung').length > 0)
+    await cluster.pass(1500)
+    hung.syncMaxMs = 700
+    end()
+
+    const wire = wireTo(hung.host)
+    let code = 'NOT_CONTROLLER'
+    for (let attempt = 0; attempt < 4000 && code === 'NOT_CONTROLLER'; attempt++) {
+      await cluster.pass(5)
+      const response = await wire.ask(
+        DeleteTopics,
+        { topicNames: ['orders'], topics: [], timeoutMs: 4000 },
+        5,
+      )
+      code = errorName(response?.responses[0]?.errorCode ?? -1)
+    }
+    t.equal(code, 'TOPIC_AUTHORIZATION_FAILED')
   }, withAcls),
 )
 
