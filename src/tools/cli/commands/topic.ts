@@ -106,6 +106,23 @@ export function runTopicDescribe(names: readonly string[], flags: ClientFlags): 
   })
 }
 
+/** Returns no offsets if a leader cannot commit, because an operator needs the rest of the description to help it. */
+async function offsetsOf(
+  admin: Admin,
+  partitions: readonly TopicPartition[],
+  at: 'beginning' | 'end',
+): Promise<Map<number, number>> {
+  try {
+    const offsets = await admin.listOffsets(partitions.map((partition) => ({ ...partition, at })))
+    return new Map(offsets.map(({ partition, offset }) => [partition, offset]))
+  } catch (error) {
+    const cause = error instanceof KafkaError ? error.cause : undefined
+    if (!(cause instanceof KafkaError) || cause.code !== 'OFFSET_NOT_AVAILABLE') throw error
+    printWarning(`the ${at} offsets are unknown, because a leader cannot commit: ${cause.message}`)
+    return new Map()
+  }
+}
+
 type Description = Awaited<ReturnType<typeof describe>>
 
 async function describe(admin: Admin, topic: TopicMetadata) {
@@ -114,13 +131,9 @@ async function describe(admin: Admin, topic: TopicMetadata) {
   const served = topic.partitions
     .filter(({ leader }) => leader >= 0 && configOf(restoreSourceConfig) === '')
     .map(({ index: partition }) => ({ topic: topic.name, partition }))
-  const list = async (at: 'beginning' | 'end') => {
-    const offsets = await admin.listOffsets(served.map((partition) => ({ ...partition, at })))
-    return new Map(offsets.map(({ partition, offset }) => [partition, offset]))
-  }
   const [starts, ends, tiers] = await Promise.all([
-    list('beginning'),
-    list('end'),
+    offsetsOf(admin, served, 'beginning'),
+    offsetsOf(admin, served, 'end'),
     tiersOf(admin, configOf('remote.storage.enable') === 'true' ? served : []),
   ])
   return {
