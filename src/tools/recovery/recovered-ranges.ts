@@ -2,7 +2,7 @@
  * Which offsets of a kept copy `log recover` has appended to a topic. The partition cannot tell: the records have new
  * offsets there, and may have been compacted since.
  *
- * Each run leaves an empty file `<time of the copy>.<topic id>.<offset>-<end offset>.recovered` in the copy, and renames
+ * Each range of a run leaves an empty file `<time of the copy>.<topic id>.<offset>-<end offset>.recovered` in the copy, and renames
  * it as it advances, which needs no disk space. The time tells it from the files of an orphan that became a replica again.
  */
 import type { KeptCopy } from '../../broker/storage/kept-copies.ts'
@@ -30,6 +30,11 @@ export class RecoveredRanges {
   /** Whether an earlier run has appended the batch. */
   has({ baseOffset }: BatchSummary): boolean {
     return this.#earlier.some(({ offset, endOffset }) => offset <= baseOffset && baseOffset < endOffset)
+  }
+
+  /** Begins a new file with the next batch. Call it for a batch that is skipped, which a later run may have to append. */
+  endRange(): void {
+    this.#own = undefined
   }
 
   /** Adds the batch once `append` has succeeded. A copy that is not writable fails before that. @throws Faulted */

@@ -3,6 +3,7 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
+import { Client } from '../../../client/client.ts'
 import { clusterLogName } from '../../../src/broker/partitions/internal-topics.ts'
 import { stamp } from '../../../src/records/batch.ts'
 import { buildEndTransactionMarker } from '../../../src/records/end-transaction-marker.ts'
@@ -125,28 +126,57 @@ t.test('a recovery that has failed can be repeated', async (t) => {
   t.equal(await valuesOf('keyed'), 'abc')
 })
 
-t.test('a recovery appends the records that a repair has given up', async (t) => {
-  const policies = { plain: 'delete', table: 'compact' }
-  const copies: string[] = []
-  for (const [topic, policy] of Object.entries(policies)) {
-    await run('topic', 'create', topic, '--config', `cleanup.policy=${policy}`)
-    for (const line of ['1:one', '2:two', '3:three'])
-      await runWithInput(line, 'produce', topic, '--key-separator', ':')
-    copies.push(`${String((await json('topic', 'describe', topic))[0]?.topicId)}-0`)
-  }
+/** Creates a topic with `write`, and keeps a copy of it. Returns functions to give up records, and to recover them. */
+async function keptTopic(topic: string, write: (client: Client) => Promise<unknown>) {
+  await run('topic', 'create', topic)
+  const client = new Client({ bootstrap: cluster.bootstrap })
+  await write(client)
+  await client.close()
+  const name = `${String((await json('topic', 'describe', topic))[0]?.topicId)}-0`
+  const [directory, kept] = [
+    join(node.dataDir, 'partitions', name),
+    join(node.dataDir, 'damaged', `${name}.5000`),
+  ]
   await node.stop()
-  for (const name of copies) {
-    const directory = join(node.dataDir, 'partitions', name)
-    cpSync(directory, join(node.dataDir, 'damaged', `${name}.5000`), { recursive: true })
-    const segment = join(directory, '00000000000000000000.log')
-    const bytes = readFileSync(segment)
-    writeFileSync(segment, bytes.fill(0, bytes.indexOf('two'), bytes.indexOf('two') + 3))
-    t.match(await lograft(['log', 'repair', node.dataDir, '--yes']), { code: 0 })
-  }
+  cpSync(directory, kept, { recursive: true })
   await node.start()
-  for (const name of copies)
-    for (const _ of ['first', 'repeated'])
-      await run('log', 'recover', join(node.dataDir, 'damaged', `${name}.5000`), '--yes')
-  t.equal(await valuesOf('plain'), 'onethreetwo')
-  t.equal(await valuesOf('table'), 'onethree', 'compaction may have left such a gap')
+  async function giveUp(words: string[], furtherBytes = 0): Promise<void> {
+    await node.stop()
+    for (const file of readdirSync(directory).filter((one) => one.endsWith('.log'))) {
+      const bytes = readFileSync(join(directory, file))
+      for (const word of words.filter((one) => bytes.includes(one)))
+        bytes.fill(0, bytes.indexOf(word), bytes.indexOf(word) + word.length + furtherBytes)
+      writeFileSync(join(directory, file), bytes)
+    }
+    await lograft(['log', 'repair', node.dataDir, '--yes'])
+    await node.start()
+  }
+  return { giveUp, recover: (...flags: string[]) => run('log', 'recover', kept, '--yes', ...flags) }
+}
+
+t.test('the records that a repair has given up are counted, and appended on request', async (t) => {
+  const { giveUp, recover } = await keptTopic('gaps', async (client) => {
+    const producer = client.producer({ compression: 'none' })
+    for (const value of ['zero', 'one', 'two', 'three', 'four']) await producer.send({ topic: 'gaps', value })
+  })
+  await giveUp(['one', 'three'])
+  t.match(await recover(), { stdout: /Appended 0 records/, stderr: /2 records at offsets .*--fill-gaps/ })
+  t.match(await recover('--fill-gaps'), { stdout: /Appended 2 records/ })
+  t.notMatch((await recover()).stderr, /--fill-gaps/)
+  await giveUp(['two'])
+  t.match(await recover('--fill-gaps'), { stdout: /Appended 1 record / }, 'also between recovered ones')
+  t.equal(await valuesOf('gaps'), 'zerofouronethreetwo')
+})
+
+t.test('a record whose offset a repair has given to a transaction marker is in a gap too', async (t) => {
+  const { giveUp, recover } = await keptTopic('ledger', async (client) => {
+    const producer = client.producer({ transactionalId: 'ledger', compression: 'none' })
+    await producer.transaction(async (transaction) => {
+      for (const value of ['debit', 'credit']) await transaction.send({ topic: 'ledger', value })
+    })
+    await producer.transaction((transaction) => transaction.send({ topic: 'ledger', value: 'next' }))
+  })
+  await giveUp(['credit'], 71)
+  await recover('--fill-gaps')
+  t.match(await valuesOf('ledger'), /nextcredit$/)
 })

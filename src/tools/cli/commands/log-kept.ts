@@ -1,6 +1,6 @@
 /** `lograft log kept`, `discard` and `recover`: the copies that brokers keep in damaged/ and orphans/. */
 import { resolve } from 'node:path'
-import { Client } from '../../../../client/client.ts'
+import { Client, KafkaError } from '../../../../client/client.ts'
 import { Cluster, epochEndOf, settingsOf } from '../../../../client/internal.ts'
 import { Faulted } from '../../../base/errors.ts'
 import { clusterLogName, metadataTopicName } from '../../../broker/partitions/internal-topics.ts'
@@ -135,6 +135,7 @@ interface RecoverFlags extends ClientFlags, ConfirmFlags {
   readonly topic?: string
   readonly fromOffset?: number
   readonly skipCorrupt?: boolean
+  readonly fillGaps?: boolean
   readonly dryRun?: boolean
 }
 
@@ -171,19 +172,25 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
       : null
   const [first] = origin === null ? [] : await client.admin().listOffsets([{ ...origin, at: 'beginning' }])
   const logStart = first?.offset ?? 0
-  const gaps = origin && new PartitionGaps(cluster, { ...origin, topicId: own?.topicId ?? '' })
-  // A batch is in the partition if it lies below the end that its epoch has there, and not in a gap.
+  const gaps = own && origin && new PartitionGaps(cluster, { ...origin, topicId: own.topicId })
+  // A batch was in the partition if it lies below the end that its epoch has there.
   const sharedEnds = new Map<number, number>()
-  const isMissing = async ({ leaderEpoch, lastOffset }: BatchSummary): Promise<boolean> => {
+  const isBeyond = async ({ leaderEpoch, lastOffset }: BatchSummary): Promise<boolean> => {
     if (origin === null) return lastOffset >= (flags.fromOffset ?? 0)
     if (!sharedEnds.has(leaderEpoch)) {
       const place = { ...origin, leaderEpoch }
       const end = await cluster.retry(`the epochs of ${origin.topic}`, () => epochEndOf(cluster, place))
       sharedEnds.set(leaderEpoch, end.leaderEpoch === leaderEpoch ? end.endOffset : 0)
     }
-    if (lastOffset >= (sharedEnds.get(leaderEpoch) ?? 0)) return true
-    return lastOffset >= logStart && (await gaps?.has(lastOffset)) === true
+    return lastOffset >= (sharedEnds.get(leaderEpoch) ?? 0)
   }
+  const isInGap = async (summary: BatchSummary): Promise<boolean> =>
+    !summary.isControl &&
+    summary.lastOffset >= logStart &&
+    !(await isBeyond(summary)) &&
+    (await gaps?.has(summary.lastOffset)) === true
+  const isMissing = async (summary: BatchSummary): Promise<boolean> =>
+    (await isBeyond(summary)) || (flags.fillGaps === true && (await isInGap(summary)))
   const recovered = new RecoveredRanges(offlineWorld(copy.path).disk, copy, target.topicId)
   const survey = await surveyCopy(batchesIn(copy, flags), isMissing, recovered, logStart)
   const { isCommitted, records, isRecovered, uncommitted, uncompared, missingFrom, corruptPlaces } = survey
@@ -206,6 +213,7 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
       `Leaving out ${count(uncompared, 'record')} below offset ${logStart}, where the partition now starts. It may have ` +
         'deleted them, or never had them: to append them, pass --from-offset with the offset in the event that names this copy.',
     )
+  if (flags.fillGaps !== true) await reportGaps(surveyCopy(batchesIn(copy, flags), isInGap, recovered, 0))
   if (missingFrom > 0 && copy.reason !== 'tail' && copy.reason !== 'torn' && flags.fromOffset === undefined)
     printMessage(
       `The copy begins at offset ${missingFrom}, and earlier records may be lost too. If the topic is tiered, they are in ` +
@@ -218,7 +226,10 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
       if (found === 'corrupt') continue
       const { summary, buffer, at } = found
       if (summary.isControl || !isCommitted(summary) || recovered.has(summary)) continue
-      if (!(await isMissing(summary))) continue
+      if (!(await isMissing(summary))) {
+        recovered.endRange()
+        continue
+      }
       const lost = recordsOf(buffer, at, expandedBytesMax).map(({ key, value, headers, timestamp }) => ({
         topic: target.name,
         partition,
@@ -236,6 +247,21 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
     await print(
       `${flags.dryRun === true ? 'Would append' : 'Appended'} ${count(records, 'record')} to ${name}.`,
     )
+}
+
+/** A failure is only a warning, because the rest of a recovery needs no right to read the partition. */
+async function reportGaps(survey: Promise<{ readonly records: number }>): Promise<void> {
+  try {
+    const { records } = await survey
+    if (records === 0) return
+    printMessage(
+      `Leaving out ${count(records, 'record')} at offsets where the partition has a gap. If a repair or a recovery has ` +
+        'given them up, pass --fill-gaps. If compaction has removed them, they would replace newer values.',
+    )
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error
+    printMessage(`Leaving out any records at offsets where the partition has a gap: ${error.message}`)
+  }
 }
 
 /** The topic decides which records are too large. */

@@ -36,6 +36,7 @@ function addKeptCopies(log: Command): void {
       'append all from the batch with this offset on, without comparing',
       values.integer('An offset', 0, Number.MAX_SAFE_INTEGER),
     )
+    .option('--fill-gaps', 'also append records that a repair gave up or compaction removed')
     .option('--skip-corrupt', 'leave out corrupt batches, instead of failing')
     .option('--dry-run', 'only count the records')
     .option('-y, --yes', 'do not ask for confirmation')
