@@ -32,7 +32,8 @@ export interface PatchExchangeOptions {
 
 export interface PatchResponse {
   readonly patch: Patch
-  readonly state: PeerState
+  /** null if the broker runs release 0.8, which does not tell. */
+  readonly state: PeerState | null
 }
 
 /** How many logs are repaired at a time. Each holds a patch in memory, and may copy a segment. */
@@ -59,11 +60,11 @@ export class PatchExchange {
       return { patch: response, state: patchPeerStates[response.state] ?? 'unavailable' }
     } catch (error) {
       if (!(error instanceof Refused)) throw error
-      return { patch: noPatch, state: error instanceof UnsupportedCall ? 'whole' : 'unavailable' }
+      return { patch: noPatch, state: error instanceof UnsupportedCall ? null : 'unavailable' }
     }
   }
 
-  async #respond(request: PartitionId & PatchRequest): Promise<PatchResponse> {
+  async #respond(request: PartitionId & PatchRequest): Promise<{ patch: Patch; state: PeerState }> {
     const replica = this.#options.replicaOf(request)
     const own = replica === undefined ? null : await orNull(readPatch(replica.log, request))
     const patch =

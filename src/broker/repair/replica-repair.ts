@@ -8,6 +8,7 @@ import type { LogView, PatchResult, PatchSource } from '../../log/log.ts'
 import type { SegmentDamaged } from '../../log/segment/segment.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { members } from '../../raft/membership.ts'
+import type { Leaders } from '../cluster/leaders.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
 import type { PatchExchange } from './patch-exchange.ts'
@@ -17,6 +18,7 @@ export interface RepairContext {
   readonly nodeId: number
   readonly image: Pick<ClusterState, 'brokers'>
   readonly isAlive: (broker: number) => boolean
+  readonly leaders: Pick<Leaders, 'of'>
   readonly scope: TaskScope
   readonly patches: PatchExchange
   readonly space: Pick<DiskSpace, 'allowance'>
@@ -25,7 +27,8 @@ export interface RepairContext {
 
 /** The steps of a repair that concern the whole replica. */
 export interface RepairedReplica {
-  canBeSpared(): boolean
+  /** @param isOpenOn whether the replica on a running broker is usable */
+  canBeSpared(isOpenOn: (broker: number) => boolean): boolean
   /** Sets the replica aside, so that it is copied again. */
   replace(fault: Faulted): void
   reopen(): void
@@ -94,7 +97,7 @@ export class ReplicaRepair {
 
   /** Runs one round, and records the state of each voter that was asked in `peers`. */
   #patch(peers: Map<number, PeerState>): Promise<PatchResult> {
-    const { nodeId, image, isAlive, patches } = this.#context
+    const { nodeId, image, isAlive, patches, leaders } = this.#context
     const { topic, index, replica, highWatermark } = this.#partition
     const voters = members(replica.membership).map(brokerOf)
     const others = (topic.placements[index] ?? []).filter((broker) => broker !== nodeId)
@@ -107,7 +110,9 @@ export class ReplicaRepair {
       (broker): PatchSource =>
         async (request) => {
           const { patch, state } = await patches.fetch(broker, { topicId: topic.id, index, ...request })
-          if (broker !== nodeId && voters.includes(broker)) peers.set(broker, state)
+          const isInSync = leaders.of(topic.id, index)?.isr.includes(broker) === true
+          if (broker !== nodeId && voters.includes(broker))
+            peers.set(broker, state ?? (isInSync ? 'whole' : 'unavailable'))
           return hasSeenAborts ? withoutOutcomes(patch, request) : patch
         },
     )
@@ -125,7 +130,7 @@ export class ReplicaRepair {
       isUnavailable,
       peers,
       isLeader: replica.role === 'leader',
-      canBeSpared: this.#owner.canBeSpared(),
+      canBeSpared: this.#owner.canBeSpared((broker) => peers.get(broker) !== 'unavailable'),
       hasSpaceForCopy: space.allowance('optional') >= replica.log.sizeBytes,
     })
     if (step.type === 'copy') {

@@ -421,7 +421,11 @@ export class PartitionRunner {
 
   #repairOf(partition: Partition): ReplicaRepair {
     this.#repair ??= new ReplicaRepair(this.#context, partition, {
-      canBeSpared: () => canBeSpared(this.#facts(), this.#requiredReplicas(partition)),
+      canBeSpared: (isOpenOn) => {
+        const facts = this.#facts()
+        const isAlive = (broker: number): boolean => facts.isAlive(broker) && isOpenOn(broker)
+        return canBeSpared({ ...facts, isAlive }, this.#requiredReplicas(partition))
+      },
       replace: (fault) => this.#damaged(partition.replica.member, fault),
       reopen: () => this.#reopen(partition),
     })

@@ -26,7 +26,7 @@ export interface RunnerContext extends RepairContext {
   readonly scope: TaskScope
   readonly listener: PartitionListener
   readonly isAlive: (broker: number) => boolean
-  readonly leaders: Pick<Leaders, 'leaderOf'>
+  readonly leaders: Pick<Leaders, 'leaderOf' | 'of'>
   /** Called when nothing of the partition is left on this broker. */
   readonly onGone: (partition: { readonly topicId: string; readonly index: number }) => void
 }

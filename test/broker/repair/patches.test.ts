@@ -2,6 +2,7 @@
 /** Damaged replicas keep their votes, and repair each other. */
 import t from 'tap'
 import { segmentPath } from '../../../src/log/files/names.ts'
+import { refusePatches } from '../../sim/damage/old-peers.ts'
 import { clusterLog, SimulatedCluster, values } from '../../support/simulated-cluster.ts'
 import { flipBit } from './flip-bit.ts'
 
@@ -296,4 +297,18 @@ t.test('a replica that has to be copied again needs no space for two whole logs'
       t.equal(await cluster.produce('orders', ['b']), 60)
     },
   ),
+)
+
+t.test('a replica that gets no patch is not set aside while a running broker has no usable replica', (t) =>
+  SimulatedCluster.run(three, async (cluster) => {
+    t.teardown(refusePatches())
+    const directory = await createOrders(cluster)
+    await cluster.stop(3)
+    cluster.machine(3).onDisk = ({ path }) => (path.includes(directory) ? { code: 'EACCES' } : undefined)
+    await cluster.start(3)
+    flipBit(cluster, 1, directory, 'a-5.')
+    await cluster.pass(20_000)
+    t.strictSame(cluster.eventsOf(1, 'partition.quarantined'), [])
+    t.equal(await cluster.produce('orders', ['b']), 20)
+  }),
 )
