@@ -100,6 +100,8 @@ export class DamageWaves {
       })
     }
     client.close()
+    // A replica that is copied again leaves the voters meanwhile, and the next phase stops a minority for good.
+    await phases.settle()
     // A value that has returned shows only when its tombstone is removed, which waits for every replica's compaction.
     if (this.#plan.lateCleaners.length > 0) await sleep(context, 2 * lateCleanerBackoffMs)
   }
