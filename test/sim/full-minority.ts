@@ -30,8 +30,15 @@ export interface MinorityParts {
 /** Long enough for every broker to have measured its disk. */
 const noticeMs = 1200
 const probePauseMs = 50
-/** A failover may take a few elections, and the timeout of the request that the former leader has left open. */
-export const failoverMs = (electionTimeoutMs: number): number => 5 * electionTimeoutMs + 1000
+/**
+ * A failover may take a few elections, and the timeout of the request that the former leader has left open. The vote, the
+ * new epoch and the first record also need a sync each, which may wait behind one of each other replica.
+ */
+export function failoverMs({ context, cluster }: MinorityParts): number {
+  const { electionTimeoutMs, syncMaxMs, brokers } = context.plan
+  const replicas = Math.max(...brokers.map((nodeId) => cluster.stateChecker.replicasOn(nodeId).length))
+  return 5 * electionTimeoutMs + 1000 + 3 * syncMaxMs * replicas
+}
 
 /** A third of the runs have this phase. The default reserve is 268 MB. */
 export function fullMinorityOf(random: SeededRandom): FullMinorityPlan | null {
@@ -52,7 +59,7 @@ export async function fillMinority(
   const partitions = await leadHalfOn(parts, first.nodeId)
   recorder.count('full minority')
   for (const machine of full) setFullness(machine, fullness)
-  const limitMs = failoverMs(plan.electionTimeoutMs)
+  const limitMs = failoverMs(parts)
   const endMs = clock.monotonic() + noticeMs + limitMs + 2 * probePauseMs
   const restart = async (how: Shutdown): Promise<void> => {
     await sleep(context, noticeMs)

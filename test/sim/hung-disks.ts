@@ -69,7 +69,7 @@ export async function hangMinority(parts: MinorityParts, blockingShare: number):
   recorder.count('hung minority')
   const ends = hung.map((machine) => machine.hangDisk(blockingShare))
   const deadlineMs = Math.max(500, plan.electionTimeoutMs / 2)
-  const limitMs = 3 * deadlineMs + failoverMs(plan.electionTimeoutMs)
+  const limitMs = 3 * deadlineMs + failoverMs(parts)
   const endMs = clock.monotonic() + limitMs + deadlineMs
   await Promise.all(partitions.map((tp) => watchAcknowledgements(context, 'hung', tp, endMs, limitMs)))
   const paused = hung.filter(({ isPaused }) => isPaused)
