@@ -153,7 +153,10 @@ export class OwnHistory {
     const foreign = found.filter((one) => !this.#hasWritten(one))
     if (foreign.length === 0 && isDisplaced) await this.#checkTopicExists()
     if (foreign.length === 0 && (isDisplaced || key === null)) await this.#checkHasObjects(found.at(-1))
-    if (revision === 0 || isDisplaced || foreign.some((one) => isOfHistory(one, ownedEpoch)))
+    // A recovery begins a history without the store, where a wrong clock may have left a copy with a higher epoch.
+    const sortsTooEarly =
+      foreign.length === found.length && found.some(({ stored }) => stored.epoch > this.#keyEpoch)
+    if (revision === 0 || isDisplaced || sortsTooEarly || foreign.some((one) => isOfHistory(one, ownedEpoch)))
       await this.#begin(found)
     this.#own = found.filter((one) => this.#hasWritten(one))
     this.#others = found.filter((one) => !this.#own.includes(one))

@@ -176,6 +176,25 @@ t.test('a recovery reports the longer history, which outlives retention and the 
   }),
 )
 
+t.test('the history of a recovery is the latest, even if the lost brokers had clocks that were ahead', (t) =>
+  TieredCluster.run({}, async (tier, cluster) => {
+    await tier.produce(2 * perSegment + 1)
+    await tier.settle()
+    await cluster.stop()
+    for (const id of [2, 3]) cluster.machine(id).jumpClock(3_600_000)
+    await tier.start(2, 3)
+    await cluster.pass(10_000)
+    await cluster.stop(2, 3)
+    await recover(cluster.clock, [cluster.machine(1)])
+    await tier.start(1)
+    await cluster.pass(10_000)
+    t.match(
+      (await historiesOf(tier)).map(({ id }) => id === tier.manifest.ownedEpoch),
+      [false, true],
+    )
+  }),
+)
+
 t.test('the loss of an only replica is reported before the partition has a new record', (t) =>
   TieredCluster.run({ brokers: 1 }, async (tier, cluster) => {
     await tier.produce(5 * perSegment + 1)
