@@ -86,9 +86,8 @@ export class MachineState<State, Change> {
    */
   *load(): Steps<number> {
     const { start, end, directory, resets } = this.#log
-    const image = this.#images.newest()
-    // An image may lie above the end of the log, when a crash came between installing it and replacing the log. Its
-    // content is committed, so it is used.
+    const image = this.#images.newest(this.#log)
+    // The image lies above the end of the log if the log has no other one. Its content is committed, so it is used.
     const offset = image?.offset ?? 0
     if (offset < start) {
       const found = image === null ? 'there is no image' : `the newest image ends at offset ${offset}`

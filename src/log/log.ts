@@ -609,6 +609,8 @@ export interface ProducerSummary {
   readonly currentTransactionStart: number
 }
 
+export type ImagedLog = Pick<LogView, 'start' | 'end' | 'epochOf'>
+
 /** The images of the replicated machine that lives on a log. */
 export interface Images {
   /** Called when the scrubber finds the newest image damaged; null unless a machine runs on the log. */
@@ -617,8 +619,11 @@ export interface Images {
   write(offset: number, epoch: number, image: Buffer): Promise<void>
   /** Where the newest image ends, without reading it; null if there is none. */
   newestId(): { offset: number; epoch: number } | null
-  /** The newest image, or null. A damaged one is renamed, reported and skipped. */
-  newest(): { offset: number; epoch: number; image: Buffer } | null
+  /**
+   * The newest image, or null. A damaged one is renamed, reported and skipped.
+   * @param log if given, an image that this log does not lead to is used only for lack of another
+   */
+  newest(log?: ImagedLog): { offset: number; epoch: number; image: Buffer } | null
   /** The newest image, or null if that is damaged. Unlike `newest`, it changes no file. */
   peek(): Buffer | null
 }

@@ -418,11 +418,14 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
   async reset(start: face.NewStart): Promise<void> {
     const { image, offset, epoch } = start
     const { diskQueue } = this.#parts
-    // The image is written first: after a crash an image without its log can be used, and a log without its
-    // image cannot.
+    // The image is written first and the older ones are deleted last, so that after a crash either log has its image.
     if (image !== undefined)
-      await diskQueue.enqueue(() => diskQueue.complete(() => this.images.write(offset, epoch, image)))
+      await diskQueue.enqueue(() => diskQueue.complete(() => this.images.add(offset, epoch, image)))
     await this.writer.reset(start)
+    if (image !== undefined)
+      await diskQueue.enqueue(() =>
+        diskQueue.complete(async () => this.images.removeBefore({ offset, epoch })),
+      )
     this.resets++
   }
 

@@ -58,7 +58,7 @@ export class ImageSender {
    */
   #newestImage(): ReturnType<Log['images']['newest']> {
     try {
-      return this.#log.images.newest()
+      return this.#log.images.newest(this.#log)
     } catch (error) {
       if (error instanceof OutOfResources) return null
       throw error

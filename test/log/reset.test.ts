@@ -234,3 +234,40 @@ t.test('control entries that a full disk kept from the old journal do not reach 
   t.match(controlEntries, [{ controlEntry: start.voters }, { epoch: 9 }])
   t.equal(controlEntries.length, 2)
 })
+
+t.test('a power loss during an installation leaves the image that belongs to the log', async (t) => {
+  const outcomes = new Set<string>()
+  for (let failing = 1, isOver = false; !isOver; failing++) {
+    let left = Infinity
+    const bench = new Bench({ seed: failing, onOperation: () => (--left === 0 ? 'powerOff' : undefined) })
+    const log = await bench.open()
+    await filled(log)
+    await log.images.write(log.end, 3, Buffer.from('old'))
+    await log.advanceLogStart(log.end)
+    left = failing
+    await Promise.race([
+      Promise.allSettled([log.reset({ ...start, image: Buffer.from('new') })]),
+      bench.clock.advance(50),
+    ])
+    isOver = left > 0
+    left = Infinity
+    bench.losePower()
+    const back = await bench.open()
+    outcomes.add(`${back.end === start.offset ? 'new' : 'old'} log, ${back.images.newest(back)?.image} image`)
+  }
+  t.same([...outcomes], ['old log, old image', 'new log, new image'])
+})
+
+t.test(
+  'the image of an unfinished installation is not used by a log that passes it in a later epoch',
+  async (t) => {
+    const log = await new Bench().open()
+    await filled(log)
+    const offset = log.end + 1
+    await log.images.write(offset, log.lastEpoch, Buffer.from('lost'))
+    startEpoch(log, 9)
+    for (let n = 0; n < 2; n++) append(log)
+    t.equal(log.images.newest(log), null)
+    t.match(log.images.newest(), { offset })
+  },
+)

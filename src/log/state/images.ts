@@ -15,7 +15,7 @@ import { Faulted, UpgradeRequired } from '../../base/errors.ts'
 import { imageSuffix, offsetName } from '../files/names.ts'
 import type { StoredFile } from '../files/stored-file.ts'
 import { readCheckedFile, replaceWholeFile } from '../files/whole-file.ts'
-import type { Images } from '../log.ts'
+import type { ImagedLog, Images } from '../log.ts'
 import type { LogContext, LogFiles } from '../log-context.ts'
 
 const magic = 0x4c47494d
@@ -39,7 +39,21 @@ export class ImageFiles implements Images {
   }
 
   async write(offset: number, epoch: number, image: Buffer): Promise<void> {
-    const writing = this.#write(offset, epoch, image)
+    await this.#track(this.#write(offset, epoch, image).then(() => this.removeBefore({ offset, epoch })))
+  }
+
+  /** As `write`, but keeps the older images, which the log needs until it has been replaced. */
+  async add(offset: number, epoch: number, image: Buffer): Promise<void> {
+    await this.#track(this.#write(offset, epoch, image))
+  }
+
+  /** @throws Faulted */
+  removeBefore(id: ImageId): void {
+    for (const other of this.#list())
+      if (compare(other, id) < 0) this.#options.disk.remove(this.#path(other), { isGarbage: true })
+  }
+
+  async #track(writing: Promise<void>): Promise<void> {
     this.#writes.add(writing)
     try {
       await writing
@@ -58,17 +72,16 @@ export class ImageFiles implements Images {
     const id = { offset, epoch }
     await replaceWholeFile(this.#options, this.#path(id), [headerOf(id, image, version), image], 'rewrite')
     await disk.syncFolder(directory)
-    for (const other of this.#list())
-      if (compare(other, id) < 0) disk.remove(this.#path(other), { isGarbage: true })
   }
 
   newestId(): ImageId | null {
     return this.#list().at(-1) ?? null
   }
 
-  newest(): { offset: number; epoch: number; image: Buffer } | null {
+  newest(log?: ImagedLog): { offset: number; epoch: number; image: Buffer } | null {
     const { disk, directory, onEvent } = this.#options
-    for (const id of this.#list().toReversed()) {
+    const ids = this.#list()
+    for (const id of (log === undefined ? ids : usableFor(log, ids)).toReversed()) {
       const image = this.#read(id)
       if (image !== null) return { ...id, image }
       const path = this.#path(id)
@@ -130,6 +143,17 @@ export class ImageFiles implements Images {
   #path({ offset, epoch }: ImageId): string {
     return `${this.#options.directory}/${offsetName(offset, `-${epoch}${imageSuffix}`)}`
   }
+}
+
+/**
+ * Leaves out the image of an unfinished installation, which after a restore may belong to a lost history. It stays if the
+ * log has no other one to start from, as when a peer has replaced a damaged image.
+ */
+function usableFor(log: ImagedLog, ids: readonly ImageId[]): readonly ImageId[] {
+  const own = ids.filter(
+    ({ offset, epoch }) => offset <= log.start || (offset <= log.end && log.epochOf(offset - 1) <= epoch),
+  )
+  return (own.at(-1)?.offset ?? 0) >= log.start ? own : ids
 }
 
 function compare(a: ImageId, b: ImageId): number {

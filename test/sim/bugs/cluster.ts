@@ -245,7 +245,7 @@ export const clusterBugs: readonly Bug[] = [
     caughtBy: /stopped serving: .*(there is no image|the newest image ends at)/,
     seed: 1,
     scenario: frequentImages,
-    edits: [edit('log/segmented-log', 'if (image !== undefined)', 'if (false)')],
+    edits: [edit('log/segmented-log', 'this.images.add(offset, epoch, image)', 'Promise.resolve()')],
   },
   {
     name: 'the only new voter of a joint configuration counts as a single voter',
