@@ -1,7 +1,7 @@
 /**
- * Waits until every partition has a leader after an accident. The run plays the operator in two cases only. In both, a
- * replica is known to be older than it was: it is the only one, or a move has left no other complete copy in place
- * ("Restored copies" in docs/reference/recovery.md).
+ * Waits until every partition has a leader after an accident. The run plays the operator only where a broker's copy is
+ * known to be older than it was: it has the only replica, a move has left no other complete copy in place, or the move
+ * predates feature level 4 ("Restored copies" in docs/reference/recovery.md).
  */
 import { brokerOf, memberOn } from '../../../src/base/member.ts'
 import { acceptLossName } from '../../../src/broker/storage/accepted-losses.ts'
@@ -33,10 +33,13 @@ export async function awaitLeaders(options: OnCallOptions, rolledBack: readonly 
     if (typeof outages === 'string') return outages
     // The operator waits for all other partitions, because a restart or a recovery could hide their faults.
     const other = outages.find(
-      (outage) => !isOlderOnlyReplica(outage, rolledBack) && !lacksPlacedCopy(outage, rolledBack, options),
+      (outage) =>
+        !isOlderOnlyReplica(outage, rolledBack) &&
+        !lacksPlacedCopy(outage, rolledBack, options) &&
+        !hasUndoneEarlyMove(outage, rolledBack),
     )
     if (other === undefined && outages.length > 0 && clock.monotonic() - sinceMs > patienceMs) {
-      recorder.count('accident: an operator accepts an older only replica')
+      recorder.count('accident: an operator accepts an older copy')
       await acceptLosses(options, outages)
       sinceMs = clock.monotonic()
     }
@@ -98,6 +101,17 @@ function lacksPlacedCopy(
     .filter(({ nodeId }) => memberOn(members, nodeId) === undefined)
     .flatMap((machine) => storedEnds(machine, quorum))
   return members.some(isGivenUp) && Math.max(-1, ...released, ...unfinished) >= Math.max(0, ...complete)
+}
+
+/** Whether a restore has brought back a target that was added below feature level 4, and that a log has replaced since. */
+function hasUndoneEarlyMove({ members, kept, replicas }: Outage, rolledBack: readonly number[]): boolean {
+  const voters = replicas.flatMap((replica) => replica?.membership.voters ?? [])
+  return members.some(
+    (member) =>
+      rolledBack.includes(member) &&
+      !kept.includes(member) &&
+      (memberOn(voters, member) ?? member) !== member,
+  )
 }
 
 /** Returns the end offset of each log of a partition in a broker's files. */
