@@ -13,6 +13,7 @@ import { noItems, withItem } from '../../base/short-list.ts'
 import { codeOf } from '../../io/directories.ts'
 import type { File } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
+import { checkBatch } from '../../records/scan.ts'
 import type { SegmentSummary } from '../log.ts'
 import type { ControlEntries } from '../state/control-entries.ts'
 import { Preallocation } from './preallocation.ts'
@@ -462,8 +463,9 @@ export class Segment implements SegmentSummary {
   lastBatchCrc(): number | null {
     if (this.holeAt(this.endOffset - 1) !== undefined) return null
     const { position } = this.locate(this.endOffset - 1)
-    this.read(headersBuffer.subarray(0, batch.batchHeaderSize), position)
-    return batch.crc(headersBuffer, 0)
+    // A damaged CRC would make the batches of the write-ahead log look like those of another history.
+    const bytes = Buffer.allocUnsafe(this.bytes - position)
+    return checkBatch(bytes, 0, this.read(bytes, position)).ok ? batch.crc(bytes, 0) : null
   }
 
   /** Drops the batches from `place` on. The caller truncates the file. */

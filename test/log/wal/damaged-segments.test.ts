@@ -249,3 +249,19 @@ t.test('a doubtful tail is reported with the size of its truncation', async (t) 
     [{ bytes: 200 }],
   )
 })
+
+t.test('a damaged checksum that recovery has not seen does not stop the replay', async (t) => {
+  const store = new Store({ partitions: 1 })
+  await store.prepare()
+  const syncedBytes = store.first.log.sizeBytes
+  await store.rounds(2)
+  store.bench.kill()
+  damage(store, (segment) => segment.fill(0, syncedBytes))
+  const crcAt = 17
+  store.openOptions = {
+    onEvent: ({ event }) =>
+      event === 'log.recovered' && damage(store, (segment) => segment.fill(0, crcAt, crcAt + 4)),
+  }
+  await store.start()
+  t.equal(store.first.log.end, 6)
+})

@@ -90,7 +90,7 @@ export class Store {
   fault: (operation: DiskOperation) => DiskFault | undefined = () => undefined
   walReads = 0
   isEnabled = true
-  openOptions: Pick<OpenLogOptions, 'allowsHoles' | 'tailKeeper' | 'purpose'> = {}
+  openOptions: Pick<OpenLogOptions, 'allowsHoles' | 'tailKeeper' | 'purpose' | 'onEvent'> = {}
   readonly #fileBytes: number
   readonly #ringBytes: number
   #walFiles!: WalFiles
@@ -165,12 +165,12 @@ export class Store {
     const { mount: disk, files, clock, settings, space } = this.bench
     partition.log = await openLog({
       ...{ files, settings, ...(space && { space }) },
+      onEvent: (event) => this.events.push(event),
       ...this.openOptions,
       world: { disk, clock },
       directory: partition.directory,
       walFiles: this.#walFiles,
       wal: this.#wal,
-      onEvent: (event) => this.events.push(event),
     })
     await disk.syncFolder(parentOf(partition.directory))
   }
