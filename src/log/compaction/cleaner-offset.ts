@@ -1,7 +1,7 @@
 /**
  * The offset up to which a log is clean, in the file `compacted-offset`. Without it, the log is cleaned again. It is
  * synced, because a damaged log cannot be cleaned, and needs the offset to show that its peers' patches are safe.
- * The file `removal-offset` has the same format.
+ * The file `removal-offset` has the same format, and is synced too.
  *
  *     uint32 crc32c of the rest, int64 offset
  */
@@ -24,9 +24,13 @@ export function writeCleanerOffset(context: LogFiles, offset: number, name = cle
   overwriteFile(context, `${context.directory}/${name}`, [encode(offset)])
 }
 
-/** Stores a clean offset that is durable once the caller has synced the directory. @throws Faulted */
-export async function replaceCleanerOffset(context: LogFiles, offset: number): Promise<void> {
-  await replaceWholeFile(context, `${context.directory}/${cleanerOffsetName}`, [encode(offset)])
+/** Stores an offset that is durable once the caller has synced the directory. @throws Faulted */
+export async function replaceCleanerOffset(
+  context: LogFiles,
+  offset: number,
+  name = cleanerOffsetName,
+): Promise<void> {
+  await replaceWholeFile(context, `${context.directory}/${name}`, [encode(offset)])
 }
 
 function encode(offset: number): Buffer {

@@ -13,6 +13,7 @@
  * @source org.apache.kafka.storage.internals.log.Cleaner#doClean
  */
 import { Chaskey, chaskeyKeySize } from '../../base/chaskey.ts'
+import { OutOfResources } from '../../base/errors.ts'
 import { cleanerOffsetName, removalOffsetName, uncoordinatedOffsetName } from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
 import type { Segment } from '../segment/segment.ts'
@@ -104,14 +105,14 @@ export class LogCompaction {
     await this.#running
   }
 
-  async #compact(options: CompactionOptions): Promise<CompactionResult> {
+  async #compact(requested: CompactionOptions): Promise<CompactionResult> {
+    const options = await this.#raiseRemovalOffset(requested)
     const range = this.dirtyRange(options)
     const hash = new Chaskey(this.#context.random?.bytes(chaskeyKeySize) ?? Buffer.alloc(chaskeyKeySize))
     const round = new CleaningRound(this.#log, range, hash, { ...this.#context, ...options })
     const isReleased = (this.#heldOffset ?? Infinity) < (options.removalOffset ?? Infinity)
     if (this.#isStopped || (range.end === range.from && !isReleased))
       return { ...round.totals, cleanOffset: range.from, isComplete: !this.#isStopped }
-    this.#raiseRemovalOffset(options.removalOffset ?? 0)
     this.#round = round
     try {
       const cleanEnd = await round.run()
@@ -147,10 +148,22 @@ export class LogCompaction {
     return this.#removalOffset
   }
 
-  #raiseRemovalOffset(offset: number): void {
-    if (offset <= this.removalOffset || offset > this.#log.end) return
-    writeCleanerOffset(this.#context, offset, removalOffsetName)
+  /**
+   * Stores the removal offset before a round relies on it. If a power loss lowered it, a patch or the write-ahead log could
+   * bring back values whose tombstones are gone. Without disk space, the round keeps the previous offset.
+   */
+  async #raiseRemovalOffset(options: CompactionOptions): Promise<CompactionOptions> {
+    const { removalOffset: offset = 0 } = options
+    if (this.#isStopped || offset <= this.removalOffset || offset > this.#log.end) return options
+    try {
+      await replaceCleanerOffset(this.#context, offset, removalOffsetName)
+      await this.#log.swap.sync()
+    } catch (error) {
+      if (error instanceof OutOfResources) return { ...options, removalOffset: this.removalOffset }
+      throw error
+    }
     this.#removalOffset = offset
+    return options
   }
 
   /** See Log.uncoordinatedOffset. @throws Faulted */

@@ -325,3 +325,14 @@ t.test(
     t.match(await patchFromFiles(restored, lost), { bytes: 0, isUnavailable: true })
   },
 )
+
+t.test('a power loss does not lower the removal offset below the tombstones that are gone', async (t) => {
+  for (let seed = 1; seed <= 10; seed++) {
+    const origin = await withDeletedKey()
+    const copy = await copyOf(origin.log, { seed })
+    await compactFully(origin, copy)
+    const { removalOffset } = copy.log
+    copy.bench.losePower()
+    t.equal((await copy.bench.open()).removalOffset, removalOffset, `seed ${seed}`)
+  }
+})
