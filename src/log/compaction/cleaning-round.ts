@@ -279,7 +279,7 @@ export function groupsOf(
   let indexBytes = 0
   for (const segment of segments) {
     bytes += segment.bytes
-    indexBytes += segment.index.sizeBytes
+    indexBytes += segment.indexBytes
     const fits =
       bytes <= segmentBytesMax &&
       indexBytes <= indexBytesMax &&
@@ -293,7 +293,7 @@ export function groupsOf(
     groups.push([segment])
     first = segment
     bytes = segment.bytes
-    indexBytes = segment.index.sizeBytes
+    indexBytes = segment.indexBytes
   }
   return groups
 }

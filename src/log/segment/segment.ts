@@ -459,6 +459,11 @@ export class Segment implements SegmentSummary {
     return got === batch.batchHeaderSize && headerProblem(headersBuffer, 0, offset) === null
   }
 
+  /** The size of the index, which is rebuilt if it is damaged. @throws Faulted */
+  get indexBytes(): number {
+    return this.#withIndex(() => this.index.sizeBytes)
+  }
+
   /** The CRC in the header of the last batch; null if that batch is damaged. @throws Faulted */
   lastBatchCrc(): number | null {
     if (this.holeAt(this.endOffset - 1) !== undefined) return null

@@ -7,7 +7,7 @@ import { readPatch } from '../../../src/log/damage/patch-reader.ts'
 import type { PatchSource } from '../../../src/log/log.ts'
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 import { committedRecordsOf, compactionOptions, KeyedLog, tableOf } from '../compaction/keyed-log.ts'
-import { Bench, flush, readAll } from '../fixture.ts'
+import { Bench, flush, readAll, segmentPath } from '../fixture.ts'
 import { type Copy, copyOf, flip, patch, replicate } from './replicas.ts'
 
 const seeds = Number(process.env.LOGRAFT_SEEDS ?? 6)
@@ -335,4 +335,18 @@ t.test('a power loss does not lower the removal offset below the tombstones that
     copy.bench.losePower()
     t.equal((await copy.bench.open()).removalOffset, removalOffset, `seed ${seed}`)
   }
+})
+
+t.test('compaction rebuilds the damaged index of a clean segment', async (t) => {
+  const origin = await withDeletedKey()
+  const copy = await copyOf(origin.log, { settings: { indexIntervalBytes: 0 } })
+  await compact(copy, 0)
+  origin.append([['later', '1']])
+  await flush(origin.log)
+  await replicate(origin.log, copy.log)
+  await copy.log.close()
+  copy.bench.disk.damage(segmentPath(0).replace(/log$/, 'index'), (bytes) => bytes.fill(7, 0, 4))
+  copy.log = await copy.bench.open()
+  await compact(copy, 0)
+  t.strictSame(await tableIn(copy), { kept: '1', later: '1' })
 })
