@@ -73,6 +73,7 @@ export class Phases {
       const name = partitionName(tp)
       await this.eventually(`${name} in the core ${plan.core.join(' ')}`, async () => {
         const problem = await probe(this.#context, client, tp)
+        if (this.#awaitsBatchFromOthers(name)) return null
         // The core may hear of a reassignment only after it has elected a controller.
         return problem === null || (await this.#isReassigning(client, name)) ? null : problem
       })
@@ -80,6 +81,16 @@ export class Phases {
     client.close()
     this.#cluster.healNet()
     if (plan.others === 'dead') for (const machine of others) void this.#injector.bringUp(machine)
+  }
+
+  /** Whether a power loss has garbled a batch that no other log of the core reaches, and that may have been acknowledged. */
+  #awaitsBatchFromOthers(partition: string): boolean {
+    const { plan, quorumNames } = this.#context
+    const quorum = quorumNames.get(partition) ?? ''
+    const logs = plan.core.flatMap((node) => this.#cluster.stateChecker.logOf(quorum, node) ?? [])
+    return logs.some((log) =>
+      log.damage.some(({ endOffset }) => logs.every((other) => other === log || other.end < endOffset)),
+    )
   }
 
   /**

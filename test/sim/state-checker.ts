@@ -227,7 +227,10 @@ export class StateChecker {
   }
 
   /** Returns where the last replica on a node has its log, also after that was closed. */
-  logOf(name: string, node: number): Pick<Log, 'directory' | 'start' | 'manifest' | 'damage'> | undefined {
+  logOf(
+    name: string,
+    node: number,
+  ): Pick<Log, 'directory' | 'start' | 'end' | 'manifest' | 'damage'> | undefined {
     return this.#quorums.get(name)?.latest.get(node)?.member.log
   }
 
