@@ -220,6 +220,8 @@ export class HoleRepair implements Repair {
       else gainsRecords = true
     }
     outcome.isUnavailable ||= keepsHole
+    // A hole that has shrunk is scanned first, because a copy would leave out the intact batches that no peer has.
+    if (this.#suspects.has(segment)) return
     // The intact batches of a deleted file last only as long as its descriptor.
     const savedBytes = this.#lookForFile(segment)
       ? 0

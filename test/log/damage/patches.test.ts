@@ -18,7 +18,7 @@ import {
   segmentPath,
   startEpoch,
 } from '../fixture.ts'
-import { type Copy, copyOf, flip, patch, placeOf, replicate } from './replicas.ts'
+import { type Copy, copyOf, flip, patch, placeOf, replicate, sourceOf } from './replicas.ts'
 
 /** One segment without producer checkpoints, so that a start after a crash reads every batch. */
 const oneSegment = { settings: { segmentBytesMax: 1 << 20, recoveryPointBytes: Infinity } }
@@ -471,5 +471,21 @@ t.test('a batch with a damaged offset stays damaged after a partial patch has mo
   await patch(own.log)
   t.match(own.log.damage, [{ offset: 0, endOffset: 8 }])
   await patch(own.log, log)
+  t.strictSame(await readAll(own.log), await readAll(log))
+})
+
+t.test('batches that are intact again are not left in the hole of a patched copy', async (t) => {
+  const log = await new Bench().open()
+  startEpoch(log)
+  for (let n = 0; n < 5; n++) append(log)
+  const [own, peer] = [await copyOf(log), await copyOf(log)]
+  for (const offset of [3, 2, 1]) flip(own, offset)
+  await patch(own.log)
+  // A patch has restored two of the three batches, and the peer has lost one of them since.
+  for (const offset of [2, 1]) flip(own, offset)
+  flip(peer, 2)
+  await patch(peer.log)
+  for (let round = 0; round < 3; round++) await own.log.repair.patch([sourceOf(peer.log)], own.log.end)
+  t.strictSame(own.log.damage, [])
   t.strictSame(await readAll(own.log), await readAll(log))
 })

@@ -61,7 +61,7 @@ export function patch(log: Log, ...peers: Log[]): Promise<PatchResult> {
   return log.repair.patch(peers.map(sourceOf), log.end)
 }
 
-function sourceOf(peer: Log): PatchSource {
+export function sourceOf(peer: Log): PatchSource {
   return (request) =>
     readPatch(peer, request).catch((error: unknown) => {
       if (error instanceof Faulted) return noPatch
