@@ -228,6 +228,7 @@ export class LocalBroker implements Broker {
       throttle: new ReplicationThrottle({ nodeId, clock, settings, image, leaders }),
       outbox: peerOutbox(() => network),
       isConnected: (id) => broker?.membership.peers.isAlive(id) === true,
+      hasDialed: (id) => network?.hasConnectionFrom(id) === true,
       conditionOf: (id) => broker?.membership.conditions.of(id),
       hasNoLog: (replica, incarnation) =>
         hasNoLog(dataDirectory.standings.of(directoryOf(replica, incarnation))),

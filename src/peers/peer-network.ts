@@ -266,6 +266,11 @@ export class PeerNetwork implements Outbox, Forwarding, PeerConnectionsOwner, Pe
     return this.#connections.get(nodeId)?.isConnected === true
   }
 
+  /** Whether the peer has a connection to this broker, which may still be waiting for its own attempt to time out. */
+  hasConnectionFrom(nodeId: number): boolean {
+    return this.#listener.hasConnectionFrom(nodeId)
+  }
+
   /** The time since the peer was last connected, or since it became known; Infinity for an unknown one. */
   disconnectedMs(nodeId: number): number {
     return this.#connections.get(nodeId)?.disconnectedMs ?? Number.POSITIVE_INFINITY

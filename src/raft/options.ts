@@ -74,6 +74,8 @@ export interface RestoreGuardOptions {
   /** Identifies the latest process of a peer, which tells a network cut from a restart; undefined if unknown. */
   readonly runOf?: (peer: number) => string | undefined
   readonly isConnected: (peer: number) => boolean
+  /** Whether the peer's broker has a connection to this one, so that it runs even if `isConnected` is still false. */
+  readonly hasDialed?: (peer: number) => boolean
   /**
    * The quorum's members on other brokers, according to the cluster's metadata. A log that has missed a reassignment
    * does not list the new ones, although they may have newer records.

@@ -82,7 +82,10 @@ export class RestoreGuard {
 
   /** Whether the broker of any of these voters is reachable. */
   canReach(voters: readonly number[]): boolean {
-    return this.#options !== undefined && voters.some(this.#options.isConnected)
+    const options = this.#options
+    return voters.some(
+      (voter) => options?.isConnected(voter) === true || options?.hasDialed?.(voter) === true,
+    )
   }
 
   /** See `State.nextEpoch`. */

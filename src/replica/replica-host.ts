@@ -71,6 +71,8 @@ export interface HostOptions {
   readonly throttle?: FollowerThrottle
   /** Whether this broker can reach another. Without it no election waits for more than a majority. */
   readonly isConnected?: (broker: number) => boolean
+  /** Whether another broker has a connection to this one. */
+  readonly hasDialed?: (broker: number) => boolean
   /** The condition of a broker, apart from its disk space. Default: 'healthy'. */
   readonly conditionOf?: (broker: number) => BrokerCondition | undefined
   /** Whether a replica that is not open is known to have no log here that could be newer than a peer's. */
@@ -244,6 +246,7 @@ export class ReplicaHost implements MemberHost {
         epochFloor: options.epochFloor,
         placedPeers: options.placedPeers,
         isConnected: (peer) => this.isConnected(brokerOf(peer)),
+        hasDialed: (peer) => this.#options.hasDialed?.(brokerOf(peer)) === true,
         runOf: (peer) => this.#options.runOf?.(brokerOf(peer)),
         removalPosition: () => removalPositionOf(log),
       },

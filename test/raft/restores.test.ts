@@ -263,6 +263,8 @@ void t.test('a pre-vote that needs a voter in doubt waits for every reachable vo
   t.equal(epochAfter(member({ ...restores(true), ...doubtful }), { 2: {} }), 1, 'its own doubt')
   t.equal(epochAfter(member(restores(true)), { 2: doubtful, 3: doubtful }), skipped, 'all have granted it')
   t.equal(epochAfter(member(restores(true, false)), { 2: doubtful }), skipped, 'none is reachable')
+  const dialed = { restores: { ...restores(true, false).restores, hasDialed: () => true } }
+  t.equal(epochAfter(member(dialed), { 2: doubtful }), 1, 'one that has only connected to this broker')
   t.equal(epochAfter(member(restores(true)), { 2: doubtful, 3: { ...refusal, hasNoLog: true } }), skipped)
 
   const five = [{ ...memberships[0]!, voters: [1, 2, 3, 4, 5] }]
