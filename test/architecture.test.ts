@@ -188,6 +188,7 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
     'src/broker/partitions/partition-table.ts',
     'src/records/end-transaction-marker.ts',
     'src/records/batch.ts',
+    'src/records/scan.ts',
     'src/planner',
     'src/broker/health',
     'src/protocol',
