@@ -21,7 +21,7 @@ import { checkMs, type DiskSpace } from '../storage/disk-space.ts'
 
 export interface FullDisksOptions {
   readonly nodeId: number
-  readonly clock: Pick<Clock, 'setTimer'>
+  readonly clock: Pick<Clock, 'setTimer' | 'monotonic'>
   readonly image: Readonly<ClusterState>
   readonly space: Pick<DiskSpace, 'isOutOfSpace' | 'onChecked'>
   readonly host: Pick<ReplicaHost, 'outOfSpace' | 'setOutOfSpace'>
@@ -42,6 +42,8 @@ export class FullDisks {
   readonly #scope: TaskScope
   /** The timers that end the announcements of other brokers. */
   readonly #expiries = new Map<number, Timer>()
+  /** When this broker's last announcement of a full disk expires. Its withdrawal may get lost, and is repeated until then. */
+  #announcedUntilMs = -Infinity
 
   constructor(options: FullDisksOptions) {
     const { nodeId, clock, space, host, calls } = options
@@ -62,10 +64,12 @@ export class FullDisks {
   }
 
   #checked(): void {
-    const { nodeId, image, space, host, partitions } = this.#options
+    const { nodeId, clock, image, space, host, partitions } = this.#options
     const { isOutOfSpace } = space
-    if (this.#scope.isCancelled || (!isOutOfSpace && !this.has(nodeId))) return
+    if (this.#scope.isCancelled) return
     host.setOutOfSpace(nodeId, isOutOfSpace)
+    if (isOutOfSpace) this.#announcedUntilMs = clock.monotonic() + expiryMs
+    else if (clock.monotonic() >= this.#announcedUntilMs) return
     const byLeader = groupBy(isOutOfSpace ? [...partitions.all()] : [], ({ replica }) => replica.leaderId)
     for (const id of image.brokers.keys())
       if (id !== nodeId) void this.#announce(id, isOutOfSpace, byLeader.get(id) ?? [])
