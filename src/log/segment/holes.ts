@@ -119,7 +119,27 @@ async function endByLength(
 /** Whether an intact batch begins at `place`, or the file ends there. */
 async function endsHole(file: Readable, place: OffsetPosition, search: HoleSearch): Promise<boolean> {
   if (place.position === search.fileSize) return true
-  return place.offset <= search.endOffset && (await beginsBatch(file, place, search))
+  if (place.offset > search.endOffset || !(await beginsBatch(file, place, search))) return false
+  return !(await isOutvoted(file, place))
+}
+
+/**
+ * Whether more of the next headers agree on another offset for the batch at `from` than on its own. No checksum covers a
+ * base offset, and two headers in which the same bit has flipped confirm each other.
+ */
+async function isOutvoted(file: Readable, from: OffsetPosition): Promise<boolean> {
+  /** By how far a header's base offset is from the predicted one. The damage before `from` has one vote. */
+  const votes = new Map([[0, 1]])
+  let place: OffsetPosition | null = from
+  for (let step = 0; place !== null && step < confirmingHeadersMax; step++) {
+    const header = await headerAt(file, place.position)
+    const error = batch.baseOffset(header, 0) - place.offset
+    votes.set(error, (votes.get(error) ?? 0) + 1)
+    // A wrong number of offsets would shift all later predictions.
+    if (batch.recordCount(header, 0) !== batch.lastOffsetDelta(header, 0) + 1) break
+    place = await placeAfter(file, place)
+  }
+  return Math.max(...votes.values()) !== votes.get(0)
 }
 
 /** Whether an intact batch begins at `place`. @throws Faulted */
@@ -162,6 +182,7 @@ async function searchBytes(
   let previousEnd = -1
   for await (const run of runsAfter(file, from, search)) {
     const { position } = run.start
+    if (await isOutvoted(file, run.start)) continue
     if (await isConfirmed(file, run, search, followed.has(position) || position === previousEnd)) {
       accepted.push(run)
       break

@@ -49,6 +49,37 @@ t.test('a run is found that continues past the end of its segment', async (t) =>
   t.same([...(await foundOn(bench))], [0, 2, 3, 4, 5, 6])
 })
 
+/** In each case the same bit flips in two headers. A field is given by the position of its byte for 2^24. */
+const [baseOffset, lastOffsetDelta, recordCount, length] = [4, 23, 57, 8]
+for (const [name, flips] of Object.entries({
+  'an offset delta and the next base offset': [
+    [1, lastOffsetDelta],
+    [2, baseOffset],
+  ],
+  'a record count and the next base offset': [
+    [1, recordCount],
+    [2, baseOffset],
+  ],
+  'two base offsets after a damaged length': [
+    [0, length],
+    [1, baseOffset],
+    [2, baseOffset],
+  ],
+}))
+  t.test(`later headers outvote ${name}`, async (t) => {
+    const bench = new Bench()
+    await eightBatches(bench)
+    const written = new Media().intactBatches(bench.disk, directory)
+    for (const [offset, field] of flips) {
+      const { segment, from } = written[offset!]!
+      bench.disk.damage(segment.path, (bytes) => bytes.fill(1, from + field!, from + field! + 1))
+    }
+    t.same(
+      [...(await foundOn(bench))].filter((offset) => offset > 0),
+      [3, 4, 5, 6, 7],
+    )
+  })
+
 async function problemsOf(seed: number): Promise<string[]> {
   const random = new SeededRandom(seed)
   const bench = new Bench({ settings: { segmentBytesMax: random.chance(0.5) ? 4096 : 1 << 20 } })
@@ -73,7 +104,7 @@ async function problemsOf(seed: number): Promise<string[]> {
 
 t.test('every batch that a neighbor confirms is found', async (t) => {
   const problems: string[] = []
-  // The seeds are fixed, because in about one of 500, the same bit flips in two neighbors, which then confirm each other.
+  // The seeds are fixed, because the same bit may flip in two neighbors, and leave too few headers to outvote them.
   for (let seed = 1; seed <= 300; seed++) problems.push(...(await problemsOf(seed)))
   t.same(problems, [])
 })
