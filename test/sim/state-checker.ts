@@ -182,6 +182,12 @@ export class StateChecker {
     return [voters, outgoing].filter((set) => set.length > 0).map((set) => set.map(brokerOf))
   }
 
+  /** Returns the member that is the only committed voter; undefined if there are more. */
+  onlyVoterOf(name: string): number | undefined {
+    const { voters = [], outgoing = [] } = this.#quorums.get(name)?.membership ?? {}
+    return voters.length + outgoing.length === 1 ? voters[0] : undefined
+  }
+
   /** Returns the last replica of each quorum on a broker, also after it was closed. */
   replicasOn(node: number): Pick<MemberState, 'member' | 'highWatermark'>[] {
     return [...this.#quorums.values()].flatMap(({ latest }) => latest.get(node) ?? [])

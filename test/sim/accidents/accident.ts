@@ -290,7 +290,17 @@ export class Accident {
 
   #votersOf(holdings: readonly Holding[]): Rollback['voters'] {
     const { stateChecker } = this.#options.cluster
-    return new Map(holdings.map(({ quorum }) => [quorum, stateChecker.committedVotersOf(quorum)]))
+    // An only voter is lost if its broker goes back to an earlier replica. That copy must be kept, but is not served.
+    const lacksOnlyVoter = (quorum: string): boolean => {
+      const only = stateChecker.onlyVoterOf(quorum)
+      return only !== undefined && !holdings.some((one) => one.quorum === quorum && one.member === only)
+    }
+    return new Map(
+      holdings.map(({ quorum }) => [
+        quorum,
+        lacksOnlyVoter(quorum) ? [] : stateChecker.committedVotersOf(quorum),
+      ]),
+    )
   }
 
   #inSnapshots(): Holding[] {

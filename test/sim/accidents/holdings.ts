@@ -19,18 +19,21 @@ export interface Contents {
 
 export interface Holding extends Contents {
   readonly node: number
+  /** Tells the replica apart from a later one on the same broker. */
+  readonly member: number
   readonly quorum: string
   readonly highWatermark: number
 }
 
 export function holdingsOf(machine: Machine, checker: StateChecker): Holding[] {
   const inWal = batchesInWal(machine)
-  return checker.replicasOn(machine.nodeId).map(({ member: { name, log }, highWatermark }) => {
+  return checker.replicasOn(machine.nodeId).map(({ member: { name, log, member }, highWatermark }) => {
     const inSegments = batchesInSegments(machine, log.directory)
     const tail = tailOf(log, inSegments, inWal.get(logNameOf(log.directory)) ?? [])
     const from = Math.max(log.start, originalFrom(machine, log.directory, inSegments))
     return {
       node: machine.nodeId,
+      member,
       quorum: name,
       highWatermark,
       ...contentsOf([...inSegments, ...tail], from),

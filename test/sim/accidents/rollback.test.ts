@@ -4,7 +4,7 @@ import { missingBatches } from './rollback.ts'
 
 const holding = (node: number, hasBatch: boolean, from = 0): Holding => {
   const batches = new Map(hasBatch ? [['batch', 0]] : [])
-  return { node, quorum: 'q', from, highWatermark: batches.size, batches }
+  return { node, member: node, quorum: 'q', from, highWatermark: batches.size, batches }
 }
 
 /** Judges one batch of three replicas that `holders` have after a rollback of `nodes`. */
