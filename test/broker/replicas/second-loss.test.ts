@@ -68,10 +68,7 @@ t.test('the only voter keeps leading with a corrupt batch, and can be repaired a
   SimulatedCluster.run(five, async (cluster) => {
     const directory = await corruptOnlyVoter(cluster)
     t.equal(await leaderAfterAWhile(cluster), 4)
-    t.match(
-      cluster.eventsOf(4, 'partition.read.failed')[0]?.message,
-      'reassign the partition to this broker alone',
-    )
+    t.match(cluster.eventsOf(4, 'partition.read.failed')[0]?.message, 'see "When no replica is intact"')
 
     await cluster.reassign('orders', [4])
     await cluster.stop(4)

@@ -173,7 +173,8 @@ t.test(
       'offsets.topic.num.partitions': 3,
       'transaction.state.log.num.partitions': 1,
       'group.initial.rebalance.delay.ms': 0,
-      // Checkpoint the log start offset often, or Kafka would forget the deletion of records when it crashes.
+      // Checkpoint the log start offset early and often, or Kafka would forget the deletion of records when it crashes.
+      'log.initial.task.delay.ms': 0,
       'log.flush.start.offset.checkpoint.interval.ms': 200,
       'log.cleaner.backoff.ms': 200,
       'log.cleaner.dedupe.buffer.size': 2_000_000,

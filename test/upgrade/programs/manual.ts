@@ -9,6 +9,8 @@ export interface Block {
   readonly code: string
   /** The content of a `text` block that comes next. */
   readonly output: string | null
+  /** The content of a `yaml` block just before it, whose first line names a file that this block applies. */
+  readonly input: string | null
 }
 
 export interface Page {
@@ -39,7 +41,16 @@ export function pageOf(path: string, text: string): Page {
     const hasOutput =
       nextLanguage === 'text' && !/^#+ /m.test(text.slice(index + whole.length, matches[at + 1]?.index))
     const place = `${path}:${text.slice(0, index).split('\n').length}`
-    return { place, language, code, output: hasOutput ? nextCode : null }
+    const [, , previousCode = ''] = matches[at - 1] ?? []
+    const [, file] = /^# (\S+\.yaml)\n/.exec(previousCode) ?? []
+    const hasInput = file !== undefined && code.includes(`lograft apply ${file}`)
+    return {
+      place,
+      language,
+      code,
+      output: hasOutput ? nextCode : null,
+      input: hasInput ? previousCode : null,
+    }
   })
   return { path, text, blocks: blocks.filter(({ language }) => /^(js|ts|sh|console)$/.test(language)) }
 }

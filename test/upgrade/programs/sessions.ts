@@ -124,8 +124,9 @@ function setupOf({ path, blocks }: Page): string {
   return setup === broker && startsCluster ? 'serve_cluster lograft dev --nodes 3' : setup
 }
 
-function preparationOf({ code }: Block): string {
-  return preparations.flatMap(([pattern, commands]) => (pattern.test(code) ? [shell(commands)] : [])).join('')
+function preparationOf({ code, input }: Block): string {
+  const steps = preparations.flatMap(([pattern, commands]) => (pattern.test(code) ? [shell(commands)] : []))
+  return steps.join('') + (input === null ? '' : `~~~properties\n${input}~~~\n`)
 }
 
 /** The later programs of a page continue with the client of its first. */
@@ -150,7 +151,9 @@ function programStep(block: Block): string {
 }
 
 /** A reader gives a command that does not end a terminal of its own. */
-function commandStep({ language, code }: Block): string {
+function commandStep({ language, code: shown }: Block): string {
+  // A page that was written for one broker may run on three (`setupOf`).
+  const code = shown.replace(/^(\+ topic .*replication factor) 1$/gm, '$1 ...')
   // `lograft dev` prints the default ports that it advertises, not the remapped ports on which it listens in this test.
   if (language === 'console')
     return `~~~console\n${code.replace(/(?<=^\d .* 127\.0\.0\.1:)909\d/gm, '...').replace(/PID_OF_\w+/g, '$$$&')}~~~\n`
