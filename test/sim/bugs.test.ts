@@ -14,7 +14,7 @@ import { findingsOf } from './simulation.ts'
 const timeout = 1_200_000
 
 /** With a commit in this variable, only the bugs that changes since then may affect are planted. */
-const { LOGRAFT_BUGS_SINCE: since = '' } = process.env
+const { LOGRAFT_SIM_BUGS_SINCE: since = '' } = process.env
 const planted = since === '' ? bugs : await bugsAffectedBy(filesChangedSince(since), bugs)
 
 for (const bug of selectedUnits(planted)) {
