@@ -17,6 +17,7 @@ import type { DisasterOptions } from '../disaster/disaster.ts'
 import { shuffled } from '../faults.ts'
 import { deadLetterTopic } from '../groups/plans.ts'
 import type { QueueWorkload } from '../groups/queue.ts'
+import { resolveDoubts } from '../life-cycle/on-call.ts'
 import { clientOf, transportOf } from '../workloads/producers.ts'
 import type { RestorePlan } from './plan.ts'
 
@@ -46,6 +47,7 @@ export async function restoreQueue(
   cluster.healNet()
   cluster.store?.heal()
   await phases.allServe()
+  await resolveDoubts(options)
   await phases.eventually('the replaced disk', () => injector.replacer.notRestored())
   await phases.settle()
   // While their topic refuses dead letters, failed jobs pile up, so that the copy has some that are not yet archived.
