@@ -339,10 +339,12 @@ async function fitsBetween(
   run: Run,
   next: OffsetPosition,
 ): Promise<boolean> {
-  const { end } = run
+  const { headers, end } = run
+  // A partial patch enlarges a hole, so a replay of the write-ahead log that fills the hole leaves stray bytes after it.
+  if (end.offset === next.offset && headers > 1) return true
   if (end.offset > next.offset || end.position + batch.batchHeaderSize > next.position) return false
   const header = await headerAt(file, end.position)
-  // Only preallocated zeros take bytes without offsets.
+  // After a single batch, only preallocated zeros may take bytes without offsets.
   if (end.offset === next.offset) return header.every((byte) => byte === 0)
   if (next.offset === Infinity && !mayFollow(header, run)) return false
   const claimed = batch.baseOffset(header, 0)

@@ -49,6 +49,18 @@ t.test('a run is found that continues past the end of its segment', async (t) =>
   t.same([...(await foundOn(bench))], [0, 2, 3, 4, 5, 6])
 })
 
+for (const size of [8, 300])
+  t.test(`a run is found between a blank header and ${size} stray bytes`, async (t) => {
+    const bench = new Bench()
+    const zero = await eightBatches(bench)
+    const { segment, from } = new Media().intactBatches(bench.disk, directory)[5]!
+    zero(1)
+    bench.disk.damage(segment.path, (bytes) =>
+      Buffer.concat([bytes.subarray(0, from), Buffer.alloc(size, '.'), bytes.subarray(from)]),
+    )
+    t.same([...(await foundOn(bench))].slice(0, 4), [0, 2, 3, 4])
+  })
+
 /** In each case the same bit flips in two headers. A field is given by the position of its byte for 2^24. */
 const [baseOffset, lastOffsetDelta, recordCount, length] = [4, 23, 57, 8]
 for (const [name, flips] of Object.entries({
