@@ -148,7 +148,7 @@ export class WalRestore {
           batches.push(bytes)
           end += bytes.length
         }
-        if (end > start && start === run.endPosition && next?.path === path) await this.#dropIndex(path)
+        if (end > start && start === run.endPosition) await this.#requireScan(path)
         if (end > start) await file.writeAsync(batches, start)
         if (batches.length < chunk.length) break
       }
@@ -159,9 +159,13 @@ export class WalRestore {
     }
   }
 
-  /** An index that was built around a hole lacks its batches, and would hide any bytes that they leave of the hole. */
-  async #dropIndex(path: string): Promise<void> {
+  /**
+   * Makes the next start scan a segment that is about to be written. Its index lacks the new batches, and they leave stray
+   * bytes if they are smaller than their hole. A hole keeps its size, so the clean marker would still match the file.
+   */
+  async #requireScan(path: string): Promise<void> {
     const { disk, directory } = this.#options
+    disk.remove(`${directory}/${names.cleanName}`)
     const segment = segmentFiles(disk, directory).find((file) => file.path === path)
     if (segment !== undefined) this.#log.removeIndex(segment.baseOffset)
     await disk.syncFolder(directory)

@@ -146,26 +146,42 @@ for (const allowsHoles of [false, true]) {
   )
 }
 
-t.test('a start leaves no stray bytes in a hole that was larger than its batches', async (t) => {
-  const { store, batchBytes } = await killedWithThreeSegments()
-  const { bench, first } = store
-  const path = segmentPath(first.directory, 0)
-  const intact = Buffer.from(bench.disk.bytesOf(path))
-  // A patched copy keeps all bytes of a hole for each part that stays. A start without the write-ahead log indexes that layout.
-  const parts = [
-    intact.subarray(0, batchBytes),
-    Buffer.alloc(3 * batchBytes, 0xa5),
-    intact.subarray(2 * batchBytes),
-  ]
-  damage(store, () => Buffer.concat(parts))
-  const { mount: disk, files, clock, settings } = bench
-  const { directory } = first
-  await openLog({ world: { disk, clock }, files, settings, directory, allowsHoles: true, onEvent() {} })
-  bench.kill()
-  store.openOptions = { allowsHoles: true }
-  await store.start()
-  t.strictSame(Buffer.from(bench.disk.bytesOf(path)), intact)
-})
+for (const [place, lost] of [
+  ['in the middle', 1],
+  ['at the end', 3],
+] as const)
+  for (const ending of ['kill', 'clean shutdown'])
+    t.test(
+      `a start after a ${ending} leaves no stray bytes in a large hole ${place} of a segment`,
+      async (t) => {
+        const { store, batchBytes } = await killedWithThreeSegments()
+        const { bench, first } = store
+        const path = segmentPath(first.directory, 0)
+        const intact = Buffer.from(bench.disk.bytesOf(path))
+        // A patched copy keeps all bytes of a hole for each part that stays. A start without the write-ahead log indexes that layout.
+        const parts = [
+          intact.subarray(0, lost * batchBytes),
+          Buffer.alloc(3 * batchBytes, 0xa5),
+          intact.subarray((lost + 1) * batchBytes),
+        ]
+        damage(store, () => Buffer.concat(parts))
+        const { mount: disk, files, clock, settings } = bench
+        const { directory } = first
+        const log = await openLog({
+          world: { disk, clock },
+          files,
+          settings,
+          directory,
+          allowsHoles: true,
+          onEvent() {},
+        })
+        if (ending === 'clean shutdown') await log.close()
+        bench.kill()
+        store.openOptions = { allowsHoles: true }
+        await store.start()
+        t.strictSame(Buffer.from(bench.disk.bytesOf(path)), intact)
+      },
+    )
 
 /** Damages the first two batches, of which the write-ahead log has only the second. */
 async function withStrandedBatch(): Promise<Store> {
