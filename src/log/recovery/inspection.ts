@@ -4,15 +4,8 @@
  */
 import type { Disk } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
-import {
-  beginsBatch,
-  displacedBatches,
-  type HoleEnd,
-  type HoleSearch,
-  headerAt,
-  nextIntactBatch,
-  placeAfter,
-} from '../segment/holes.ts'
+import { beginsBatch, type HoleSearch, headerAt, placeAfter } from '../segment/batch-runs.ts'
+import { displacedBatches, type HoleEnd, nextIntactBatch } from '../segment/holes.ts'
 import { isZeros } from '../segment/preallocation.ts'
 import { type Readable, type ScanOptions, type ScanProblem, scanFile } from '../segment/scan.ts'
 import { type Hole, holeStub, type OffsetPosition } from '../segment/segment.ts'

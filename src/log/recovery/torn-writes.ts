@@ -6,7 +6,7 @@
 import { putInt64 } from '../../base/big-endian.ts'
 import * as batch from '../../records/batch.ts'
 import { readAroundBadSectorsAsync } from '../files/bad-sectors.ts'
-import { type HoleSearch, headerAt, placeAfter } from '../segment/holes.ts'
+import { type HoleSearch, headerAt, placeAfter } from '../segment/batch-runs.ts'
 import type { Readable } from '../segment/scan.ts'
 import type { OffsetPosition } from '../segment/segment.ts'
 

@@ -3,15 +3,10 @@ import { putInt64 } from '../../base/big-endian.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import * as batch from '../../records/batch.ts'
 import { readAroundBadSectorsAsync } from '../files/bad-sectors.ts'
-import { type Readable, type ScanOptions, scanFile } from './scan.ts'
+import { beginsBatch, type HoleSearch, headerAt, intactRun, placeAfter, type Run } from './batch-runs.ts'
+import { fitsBetween, isAnchored, isConfirmed, isOutvoted } from './run-evidence.ts'
+import type { Readable } from './scan.ts'
 import { headerProblem, type OffsetPosition } from './segment.ts'
-
-export interface HoleSearch extends Pick<ScanOptions, 'fileSize' | 'misplaced'> {
-  /** The offset at which the segment ends; Infinity if that is unknown. */
-  readonly endOffset: number
-  /** The offset up to which the log was synced, at which a batch ends; null if it is not known. */
-  readonly durableOffset?: number | null
-}
 
 export interface HoleEnd extends OffsetPosition {
   /** Set if the end of the log rests on the base offset of a single batch, which nothing confirms. */
@@ -20,8 +15,6 @@ export interface HoleEnd extends OffsetPosition {
 
 const windowBytes = 1024 * 1024
 const magicAt = 16
-/** Bounds the reads for each run that the search finds. */
-const confirmingHeadersMax = 16
 /** Compression leaves about one byte for each record, so only compaction gives a byte more offsets than this. */
 const offsetsPerByteMax = 16
 
@@ -124,46 +117,6 @@ async function endsHole(file: Readable, place: OffsetPosition, search: HoleSearc
 }
 
 /**
- * Whether more of the next headers agree on another offset for the batch at `from` than on its own. No checksum covers a
- * base offset, and two headers in which the same bit has flipped confirm each other.
- */
-async function isOutvoted(file: Readable, from: OffsetPosition): Promise<boolean> {
-  /** By how far a header's base offset is from the predicted one. The damage before `from` has one vote. */
-  const votes = new Map([[0, 1]])
-  let place: OffsetPosition | null = from
-  for (let step = 0; place !== null && step < confirmingHeadersMax; step++) {
-    const header = await headerAt(file, place.position)
-    const error = batch.baseOffset(header, 0) - place.offset
-    votes.set(error, (votes.get(error) ?? 0) + 1)
-    // A wrong number of offsets would shift all later predictions.
-    if (batch.recordCount(header, 0) !== batch.lastOffsetDelta(header, 0) + 1) break
-    place = await placeAfter(file, place)
-  }
-  return Math.max(...votes.values()) !== votes.get(0)
-}
-
-/** Whether an intact batch begins at `place`. @throws Faulted */
-export async function beginsBatch(
-  file: Readable,
-  place: OffsetPosition,
-  search: HoleSearch,
-): Promise<boolean> {
-  const next = await placeAfter(file, place)
-  if (next === null || next.position > search.fileSize) return false
-  return (await intactRun(file, place, { ...search, fileSize: next.position })).headers > 0
-}
-
-/** Returns where the batch at `place` ends according to its header, which may be damaged; null if it is implausible. */
-export async function placeAfter(file: Readable, place: OffsetPosition): Promise<OffsetPosition | null> {
-  const header = await headerAt(file, place.position)
-  const [size, delta] = [batch.batchSize(header, 0), batch.lastOffsetDelta(header, 0)]
-  const isHeader =
-    batch.magic(header, 0) === batch.currentMagic || batch.baseOffset(header, 0) === place.offset
-  if (!isHeader || size < header.length || delta < 0) return null
-  return { position: place.position + size, offset: place.offset + delta + 1 }
-}
-
-/**
  * Returns the first run after `from` that belongs to the segment. A run that the bytes after it do not confirm, such as a
  * single batch before a damaged header, counts only if it fits before the next one that does.
  * @param followed the positions to which the damaged headers lead, and where they expect a different offset
@@ -202,17 +155,6 @@ async function searchBytes(
 async function beginsWithStub(file: Readable, from: OffsetPosition): Promise<boolean> {
   const header = await headerAt(file, from.position)
   return batch.baseOffset(header, 0) === from.offset && batch.magic(header, 0) !== batch.currentMagic
-}
-
-/** Whether anything but a single base offset limits the offsets of a run. */
-async function isAnchored(
-  file: Readable,
-  { headers, start, end }: Run,
-  search: HoleSearch,
-): Promise<boolean> {
-  const { endOffset, durableOffset } = search
-  if (headers > 1 || endOffset < Infinity) return true
-  return start.offset === durableOffset || end.offset === durableOffset || (await leadsToItsOffset(file, end))
 }
 
 /** Tries every position after `from` whose bytes look like the header of a later batch. */
@@ -262,107 +204,4 @@ function offsetMaxAt(position: number, from: OffsetPosition, search: HoleSearch)
   const { endOffset, durableOffset = null } = search
   if (endOffset < Infinity || durableOffset === null) return endOffset
   return Math.max(from.offset, durableOffset) + offsetsPerByteMax * (position - from.position)
-}
-
-/** Consecutive intact batches. */
-interface Run {
-  /** How many headers agree on its offsets: its own, and that of a damaged batch which leads to it. */
-  readonly headers: number
-  readonly start: OffsetPosition
-  readonly end: OffsetPosition
-  readonly lastEpoch: number
-}
-
-/** The run ends with its segment, although in a kept copy the file may also have the first batches of the next one. */
-async function intactRun(file: Readable, from: OffsetPosition, search: HoleSearch): Promise<Run> {
-  let [headers, lastEpoch, end] = [0, -1, from]
-  const onBatch = (buffer: Buffer, at: number): void => {
-    if (end.offset === search.endOffset) return
-    headers++
-    lastEpoch = batch.leaderEpoch(buffer, at)
-    end = { position: end.position + batch.batchSize(buffer, at), offset: batch.nextOffset(buffer, at) }
-  }
-  await scanFile(file, { ...search, ...from, onBatch })
-  return { headers, lastEpoch, start: from, end }
-}
-
-/**
- * Whether the bytes after a run show that it is the segment's own, and not stored inside a record. No checksum covers a
- * base offset, so they must also confirm that of a single batch.
- * @param isContradicted whether the header before the run expects a different offset
- */
-async function isConfirmed(
-  file: Readable,
-  run: Run,
-  search: HoleSearch,
-  isContradicted: boolean,
-): Promise<boolean> {
-  const { headers, end } = run
-  if (end.position === search.fileSize)
-    return (
-      headers > 1 || end.offset === search.endOffset || (search.endOffset === Infinity && !isContradicted)
-    )
-  // In the copy of a doubtful tail, a torn write may follow the last batch of a segment.
-  if (headers > 1 && end.offset === search.endOffset) return true
-  if (await leadsToItsOffset(file, end)) return true
-  const header = await headerAt(file, end.position)
-  return headers > 1 && end.position + header.length <= search.fileSize && mayFollow(header, run)
-}
-
-/**
- * Whether one of the next headers from `from` on has the base offset that those before it predict, before two in a row
- * agree on different offsets.
- */
-async function leadsToItsOffset(file: Readable, from: OffsetPosition): Promise<boolean> {
-  let place: OffsetPosition | null = from
-  let previousError = 0
-  for (let step = 0; place !== null && step < confirmingHeadersMax; step++) {
-    const error: number = batch.baseOffset(await headerAt(file, place.position), 0) - place.offset
-    if (error === 0) return true
-    if (error === previousError) return false
-    previousError = error
-    place = await placeAfter(file, place)
-  }
-  return false
-}
-
-/** Whether `header` consists of zeros, or is what is left of the header after a run. */
-function mayFollow(header: Buffer, { lastEpoch }: Run): boolean {
-  if (header.subarray(8).every((byte) => byte === 0)) return true
-  return batch.magic(header, 0) === batch.currentMagic && batch.leaderEpoch(header, 0) >= lastEpoch
-}
-
-/** Whether the offsets and the bytes between a run and `next` can be damaged batches, and no header contradicts the run. */
-async function fitsBetween(
-  file: Readable,
-  from: OffsetPosition,
-  run: Run,
-  next: OffsetPosition,
-): Promise<boolean> {
-  const { headers, end } = run
-  // A partial patch enlarges a hole, so a replay of the write-ahead log that fills the hole leaves stray bytes after it.
-  if (end.offset === next.offset && headers > 1) return true
-  if (end.offset > next.offset || end.position + batch.batchHeaderSize > next.position) return false
-  const header = await headerAt(file, end.position)
-  // After a single batch, only preallocated zeros may take bytes without offsets.
-  if (end.offset === next.offset) return header.every((byte) => byte === 0)
-  if (next.offset === Infinity && !mayFollow(header, run)) return false
-  const claimed = batch.baseOffset(header, 0)
-  if (claimed <= from.offset || claimed >= next.offset) return true
-  // Either that header's base offset is damaged, or the run's. The header after it tells which.
-  const after = await placeAfter(file, end)
-  if (after === null) return false
-  return (
-    after.offset ===
-    (after.position === next.position
-      ? next.offset
-      : batch.baseOffset(await headerAt(file, after.position), 0))
-  )
-}
-
-/** Reads a batch's header, with zeros for the bytes that are missing or unreadable. @throws Faulted */
-export async function headerAt(file: Readable, position: number): Promise<Buffer> {
-  const header = Buffer.alloc(batch.batchHeaderSize)
-  await readAroundBadSectorsAsync(file, header, position)
-  return header
 }
