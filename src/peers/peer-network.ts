@@ -266,7 +266,7 @@ export class PeerNetwork implements Outbox, Forwarding, PeerConnectionsOwner, Pe
     return this.#connections.get(nodeId)?.isConnected === true
   }
 
-  /** Whether the peer has a connection to this broker, which may still be waiting for its own attempt to time out. */
+  /** Whether the peer has opened a connection to this broker. That shows it to be running before the opposite one is open. */
   hasConnectionFrom(nodeId: number): boolean {
     return this.#listener.hasConnectionFrom(nodeId)
   }

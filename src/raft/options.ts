@@ -74,7 +74,7 @@ export interface RestoreGuardOptions {
   /** Identifies the latest process of a peer, which tells a network cut from a restart; undefined if unknown. */
   readonly runOf?: (peer: number) => string | undefined
   readonly isConnected: (peer: number) => boolean
-  /** Whether the peer's broker has a connection to this one, so that it runs even if `isConnected` is still false. */
+  /** Whether the peer's broker has opened a connection to this one. After a restart, that can precede `isConnected`. */
   readonly hasDialed?: (peer: number) => boolean
   /**
    * The quorum's members on other brokers, according to the cluster's metadata. A log that has missed a reassignment

@@ -71,7 +71,7 @@ export interface HostOptions {
   readonly throttle?: FollowerThrottle
   /** Whether this broker can reach another. Without it no election waits for more than a majority. */
   readonly isConnected?: (broker: number) => boolean
-  /** Whether another broker has a connection to this one. */
+  /** Whether another broker has opened a connection to this one. An election then waits for it as for a connected broker. */
   readonly hasDialed?: (broker: number) => boolean
   /** The condition of a broker, apart from its disk space. Default: 'healthy'. */
   readonly conditionOf?: (broker: number) => BrokerCondition | undefined

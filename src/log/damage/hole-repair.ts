@@ -220,7 +220,7 @@ export class HoleRepair implements Repair {
       else gainsRecords = true
     }
     outcome.isUnavailable ||= keepsHole
-    // A hole that has shrunk is scanned first, because a copy would leave out the intact batches that no peer has.
+    // The copy waits for a pending scan, because it would leave out batches that are intact again, and that no peer may have.
     if (this.#suspects.has(segment)) return
     // The intact batches of a deleted file last only as long as its descriptor.
     const savedBytes = this.#lookForFile(segment)
@@ -280,7 +280,7 @@ export class HoleRepair implements Repair {
       },
     })
     if (!segment.holes.includes(hole)) throw new LogChanged()
-    // A hole whose first batches are intact again has shrunk.
+    // If only the first batches of the hole are intact again, a new scan has to find where the damage now begins.
     if (problem !== null && nextOffset > hole.from.offset) this.#suspects.add(segment)
     if (problem !== null || nextOffset !== hole.to.offset) return false
     segment.setHoles(segment.holes.filter((other) => other !== hole))
