@@ -5,8 +5,15 @@ import { readAroundBadSectorsAsync } from '../files/bad-sectors.ts'
 import { segmentPath, setAsideSuffix } from '../files/names.ts'
 import { replaceWholeFile } from '../files/whole-file.ts'
 import type { LogContext } from '../log-context.ts'
-import type { CheckedSegment } from './segment-checker.ts'
+import type { Hole } from '../segment/segment.ts'
 
+export interface SegmentWithStrays {
+  readonly baseOffset: number
+  readonly fileBytes: number
+  readonly strays?: readonly Pick<Hole, 'from' | 'to'>[]
+}
+
+type StrayContext = Pick<LogContext, 'disk' | 'files' | 'clock' | 'directory' | 'onEvent'>
 type ByteRange = readonly [from: number, to: number]
 type Read = (file: File, into: Buffer, position: number) => Promise<number>
 
@@ -14,8 +21,8 @@ const chunkBytes = 1_048_576
 
 /** The segment's file must not be open. After a crash, the next start repeats this. @throws Faulted */
 export async function removeStrayBytes(
-  context: LogContext,
-  { baseOffset, fileBytes, strays = [] }: CheckedSegment,
+  context: StrayContext,
+  { baseOffset, fileBytes, strays = [] }: SegmentWithStrays,
 ): Promise<void> {
   const { disk, files, clock, directory, onEvent } = context
   const path = segmentPath(directory, baseOffset)
@@ -46,7 +53,7 @@ export async function removeStrayBytes(
 }
 
 async function copyRanges(
-  context: LogContext,
+  context: StrayContext,
   path: string,
   ranges: readonly ByteRange[],
   target: string,

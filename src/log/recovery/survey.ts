@@ -6,7 +6,9 @@ import type { LogContext } from '../log-context.ts'
 import type { ControlLog } from '../state/control-log.ts'
 import type { DurableEnd } from '../state/recovery-point.ts'
 import type { SegmentFile } from './dump.ts'
-import { inspectSegment, type LogBounds } from './inspection.ts'
+import { holeOf, inspectSegment, type LogBounds } from './inspection.ts'
+import type { SegmentWithStrays } from './stray-bytes.ts'
+import { verdictOn } from './verdict.ts'
 
 /** The offsets in [from, to). */
 export interface OffsetRange {
@@ -23,8 +25,7 @@ export interface IntactRun extends OffsetRange {
   readonly lastCrc: number
 }
 
-export interface SurveyedSegment {
-  readonly baseOffset: number
+export interface SurveyedSegment extends SegmentWithStrays {
   /** The segment's runs of intact batches, except those that end before the offset at which the survey began. */
   readonly runs: readonly IntactRun[]
   /** Whether it has bytes other than intact batches and preallocated zeros. */
@@ -61,9 +62,11 @@ export class Survey {
     const segments: SurveyedSegment[] = []
     let end = 0
     for (const file of files) {
-      const { baseOffset } = file
+      const { baseOffset, bytes: fileBytes } = file
       const segment =
-        baseOffset < end ? { baseOffset, runs: [], isCorrupt: true } : await this.#segment(file, offset)
+        baseOffset < end
+          ? { baseOffset, fileBytes, runs: [], isCorrupt: true }
+          : await this.#segment(file, offset)
       end = segment.runs.at(-1)?.to ?? end
       segments.push(segment)
     }
@@ -83,6 +86,10 @@ export class Survey {
     )
     return {
       baseOffset: file.baseOffset,
+      fileBytes: file.bytes,
+      strays: flaws
+        .filter((flaw) => verdictOn(flaw, false) === 'rebuild')
+        .flatMap((flaw) => holeOf(flaw) ?? []),
       runs: runs
         .filter(({ to }) => to.offset >= offset)
         .map(({ from, to, lastCrc }) => ({

@@ -7,6 +7,7 @@ import { continuationOf, type WalRecords } from '../wal/replay.ts'
 import { type EpochHistory, lowestOffset, runsInWal, type StrandedRun } from '../wal/stranded-runs.ts'
 import { type ClosedLog, type ClosedLogOptions, withClosedLog } from './closed-log.ts'
 import { segmentFiles } from './dump.ts'
+import { removeStrayBytes } from './stray-bytes.ts'
 import type { IntactRun, OffsetRange, SurveyedSegment } from './survey.ts'
 import { readWal } from './tail-segments.ts'
 
@@ -39,7 +40,7 @@ export class WalRestore {
     const { disk, directory } = this.#options
     const written = await this.#log.walRecords()
     if (written.length === 0) return
-    const intact = await this.#restore(written)
+    const intact = runsOf(await this.#restore(written))
     const end = intact.at(-1)?.to ?? 0
     const staged = await this.stage(written, this.stranded(written, intact))
     // A new segment would hide the later batches of the one in which it begins.
@@ -48,9 +49,17 @@ export class WalRestore {
   }
 
   async fillHoles(end: number, hasPeers: boolean): Promise<void> {
-    const { disk, directory } = this.#options
     const written = await this.#log.walRecords()
-    const stranded = this.stranded(written, await this.#restore(written), end)
+    const segments = await this.#restore(written)
+    await this.#setAside(written, this.stranded(written, runsOf(segments), end), hasPeers)
+    // Batches that are smaller than their hole leave stray bytes. The start would not look for those, because the size of
+    // the file still matches the clean marker. This step comes last, since a bad sector fails it.
+    for (const segment of segments.filter(({ strays = [] }) => strays.length > 0))
+      await removeStrayBytes(this.#options, segment)
+  }
+
+  async #setAside(written: WalRecords, stranded: readonly StrandedRun[], hasPeers: boolean): Promise<void> {
+    const { disk, directory } = this.#options
     if (stranded[0] === undefined) return
     if (!hasPeers)
       throw new Faulted(
@@ -62,14 +71,13 @@ export class WalRestore {
     await disk.syncFolder(directory)
   }
 
-  /** Replays the write-ahead log into the segments of which it has batches, and returns their intact runs. */
-  async #restore(written: WalRecords): Promise<IntactRun[]> {
+  /** Replays the write-ahead log into the segments of which it has batches, and returns what they then hold. */
+  async #restore(written: WalRecords): Promise<SurveyedSegment[]> {
     const lowest = lowestOffset(written)
-    let segments = await this.#log.survey(lowest)
+    const segments = await this.#log.survey(lowest)
     // Below the clean offset, the write-ahead log has records that compaction has removed, and would never remove again.
-    if (await this.replay(segments, written, readCleanerOffset(this.#options)))
-      segments = await this.#log.survey(lowest)
-    return segments.flatMap((segment) => segment.runs)
+    const isChanged = await this.replay(segments, written, readCleanerOffset(this.#options))
+    return isChanged ? await this.#log.survey(lowest) : segments
   }
 
   /** The uncompacted batches below `endOffset` that only the write-ahead log has, even after a replay. */
@@ -119,7 +127,7 @@ export class WalRestore {
 
   /** Writes the batches of the write-ahead log into the gaps from `offset` on, and after the end. Returns whether there were any. */
   async replay(segments: readonly SurveyedSegment[], written: WalRecords, offset = 0): Promise<boolean> {
-    const runs = segments.flatMap((segment) => segment.runs).filter(({ to }) => to >= offset)
+    const runs = runsOf(segments).filter(({ to }) => to >= offset)
     let isChanged = false
     for (const [index, run] of runs.entries()) {
       const next = runs[index + 1]
@@ -148,7 +156,7 @@ export class WalRestore {
           batches.push(bytes)
           end += bytes.length
         }
-        if (end > start && start === run.endPosition) await this.#requireScan(path)
+        if (end > start && start === run.endPosition && next?.path === path) await this.#dropIndex(path)
         if (end > start) await file.writeAsync(batches, start)
         if (batches.length < chunk.length) break
       }
@@ -159,15 +167,13 @@ export class WalRestore {
     }
   }
 
-  /**
-   * Makes the next start scan a segment that is about to be written. Its index lacks the new batches, and they leave stray
-   * bytes if they are smaller than their hole. A hole keeps its size, so the clean marker would still match the file.
-   */
-  async #requireScan(path: string): Promise<void> {
+  /** An index that was built around a hole lacks its batches, and would hide any bytes that they leave of the hole. */
+  async #dropIndex(path: string): Promise<void> {
     const { disk, directory } = this.#options
-    disk.remove(`${directory}/${names.cleanName}`)
     const segment = segmentFiles(disk, directory).find((file) => file.path === path)
     if (segment !== undefined) this.#log.removeIndex(segment.baseOffset)
     await disk.syncFolder(directory)
   }
 }
+
+const runsOf = (segments: readonly SurveyedSegment[]): IntactRun[] => segments.flatMap(({ runs }) => runs)

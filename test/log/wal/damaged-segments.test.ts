@@ -183,6 +183,25 @@ for (const [place, lost] of [
       },
     )
 
+t.test('the plan of a repair leaves the only record of the end of an idle log', async (t) => {
+  const store = new Store({ partitions: 1 })
+  const { bench, first } = store
+  await store.prepare()
+  await store.rounds(3)
+  first.epoch()
+  await first.commit()
+  await store.rounds(1)
+  const batchBytes = first.log.sizeBytes / 5
+  await first.log.shortenRecovery(true)
+  bench.kill()
+  bench.disk.damage(`${first.directory}/barrier`, (bytes) => bytes.fill(0xa5))
+  // The write-ahead log has the second batch, but not the last.
+  for (const end of [2 * batchBytes, 5 * batchBytes])
+    damage(store, (segment) => segment.fill(0xa5, end - 9, end - 8))
+  await planSalvage(await salvageOptions(store))
+  t.has(await salvageLog(await salvageOptions(store), () => {}), { endOffset: 10, isEndKnown: true })
+})
+
 /** Damages the first two batches, of which the write-ahead log has only the second. */
 async function withStrandedBatch(): Promise<Store> {
   const { store, batchBytes } = await killedWithThreeSegments()
