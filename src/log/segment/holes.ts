@@ -136,11 +136,12 @@ async function searchBytes(
   for await (const run of runsAfter(file, from, search)) {
     const { position } = run.start
     if (await isOutvoted(file, run.start)) continue
-    if (await isConfirmed(file, run, search, followed.has(position) || position === previousEnd)) {
+    const isContradicted = followed.has(position) || run.isContradicted
+    if (await isConfirmed(file, run, search, isContradicted || position === previousEnd)) {
       accepted.push(run)
       break
     }
-    if ((run.headers > 1 || !mayBeKept) && !followed.has(position)) unconfirmed.push(run)
+    if ((run.headers > 1 || !mayBeKept) && !isContradicted) unconfirmed.push(run)
     previousEnd = run.end.position
   }
   const end = { offset: search.endOffset, position: search.fileSize }
@@ -157,12 +158,17 @@ async function beginsWithStub(file: Readable, from: OffsetPosition): Promise<boo
   return batch.baseOffset(header, 0) === from.offset && batch.magic(header, 0) !== batch.currentMagic
 }
 
+interface FoundRun extends Run {
+  /** Whether it is a single batch, and the damaged batch before it ends at a different offset. */
+  readonly isContradicted: boolean
+}
+
 /** Tries every position after `from` whose bytes look like the header of a later batch. */
 async function* runsAfter(
   file: Readable,
   from: OffsetPosition,
   search: HoleSearch,
-): AsyncGenerator<Run, void> {
+): AsyncGenerator<FoundRun, void> {
   const { fileSize, endOffset, misplaced } = search
   const window = Buffer.allocUnsafe(Math.min(windowBytes, fileSize - from.position))
   /** Where the last damaged batch with a plausible header ends. */
@@ -188,8 +194,9 @@ async function* runsAfter(
         predicted = await placeAfter(file, place)
         continue
       }
-      const isPredicted = predicted?.position === place.position && predicted.offset === place.offset
-      yield { ...run, headers: run.headers + Number(isPredicted) }
+      const expectedOffset = predicted?.position === place.position ? predicted.offset : null
+      const headers = run.headers + Number(expectedOffset === place.offset)
+      yield { ...run, headers, isContradicted: expectedOffset !== null && headers === 1 }
       at = run.end.position - start - 1
     }
     start += at

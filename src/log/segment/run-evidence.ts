@@ -80,17 +80,13 @@ export async function fitsBetween(
   // A single batch may only seem to reach `next` because its base offset is damaged, so only preallocated zeros may follow it.
   if (end.offset === next.offset) return header.every((byte) => byte === 0)
   if (next.offset === Infinity && !mayFollow(header, run)) return false
+  const after = await placeAfter(file, end)
+  // If one damaged batch is all that lies between, its number of offsets tells where the run must end.
+  if (after?.position === next.position && next.offset < Infinity) return after.offset === next.offset
   const claimed = batch.baseOffset(header, 0)
   if (claimed <= from.offset || claimed >= next.offset) return true
   // Either that header's base offset is damaged, or the run's. The header after it tells which.
-  const after = await placeAfter(file, end)
-  if (after === null) return false
-  return (
-    after.offset ===
-    (after.position === next.position
-      ? next.offset
-      : batch.baseOffset(await headerAt(file, after.position), 0))
-  )
+  return after !== null && after.offset === batch.baseOffset(await headerAt(file, after.position), 0)
 }
 
 /**

@@ -92,6 +92,28 @@ for (const [name, flips] of Object.entries({
     )
   })
 
+for (const [side, blank] of [
+  ['before', 7],
+  ['after', 5],
+] as const)
+  t.test(`the damaged header ${side} a lone batch shows that its offset is wrong`, async (t) => {
+    const bench = new Bench()
+    const zero = await eightBatches(bench)
+    const written = new Media().intactBatches(bench.disk, directory)
+    const flip = (offset: number, field: number, bits: number) => {
+      const { segment, from } = written[offset]!
+      const at = from + field
+      bench.disk.damage(segment.path, (bytes) => bytes.fill(bytes[at]! ^ bits, at, at + 1))
+    }
+    bench.disk.mount().open(segmentPath(8), 'create').close()
+    // Batch 6 claims offset 4, between two damaged batches of which one has a blank header.
+    flip(5, batch.batchHeaderSize, 1)
+    flip(6, 7, 2)
+    flip(7, baseOffset, 1)
+    zero(3, 4, blank)
+    t.same([...(await foundOn(bench))], [0, 1, 2])
+  })
+
 async function problemsOf(seed: number): Promise<string[]> {
   const random = new SeededRandom(seed)
   const bench = new Bench({ settings: { segmentBytesMax: random.chance(0.5) ? 4096 : 1 << 20 } })
