@@ -660,6 +660,7 @@ export class LocalBroker implements Broker {
     this.purgatory.close()
     this.#queueHolds.close()
     this.#deletedJobs.close()
+    this.subscriptions.close()
     await this.shareGroups.close()
     // Ignore a failure: a coordinator that cannot commit has refused its requests already.
     await Promise.allSettled([this.#groups.settle()])
@@ -691,6 +692,7 @@ export class LocalBroker implements Broker {
       clusterLog.executor.close()
       // Close the logs while waiting for the cleaner, because a compaction ends only when its log is closed.
       await Promise.all([this.membership.reconciler.close(), this.logCleaner.stop(), this.#reclaimer.stop()])
+      this.lostOffsets.close()
       await closeClusterLog(clusterLog, replicas, this.membership.peers)
       await host.close()
       await replicas.closeWal()

@@ -3,6 +3,7 @@
 import { Refused } from '../../base/errors.ts'
 import { zeroUuid } from '../../base/uuid.ts'
 import type { ShareConfig, ShareOffsetReset } from '../../config/group-settings.ts'
+import { TaskScope } from '../../io/task-scope.ts'
 import { withTimeout } from '../../io/waiting.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
@@ -38,9 +39,11 @@ const retryMs = 100
 
 export class Subscriptions {
   readonly #options: SubscriptionsOptions
+  readonly #scope: TaskScope
 
   constructor(options: SubscriptionsOptions) {
     this.#options = options
+    this.#scope = new TaskScope(options.clock)
     const { calls, coordinators, partitions } = options
     calls.serve(startCalls.offsets, ({ queries }) => ({
       results: queries.flatMap(({ topicId, index }, at) => {
@@ -114,6 +117,11 @@ export class Subscriptions {
     await coordinators.forGroup(groupId).execute({ type: 'storeStartPositions', groupId, positions })
   }
 
+  /** Refuses the subscriptions that are waiting for leaders. */
+  close(): void {
+    this.#scope.cancel()
+  }
+
   #groupOf(groupId: string) {
     return this.#options.coordinators.forGroup(groupId).query(({ groups }) => groups.get(groupId)?.modern)
   }
@@ -152,7 +160,8 @@ export class Subscriptions {
         query.partitions[query.index] = offsets
       }
       if (missing.length === 0 || clock.monotonic() >= deadlineMs) return found
-      await new Promise<void>((resolve) => clock.setTimer(retryMs, resolve))
+      await this.#scope.sleep(retryMs)
+      if (this.#scope.isCancelled) throw new Refused('NOT_COORDINATOR', 'the broker is stopping')
     }
   }
 }

@@ -5,6 +5,7 @@
  */
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
+import { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { UnsupportedCall } from '../../peers/unsupported-call.ts'
@@ -29,11 +30,13 @@ const retryMs = 100
 
 export class LostOffsets {
   readonly #options: LostOffsetsOptions
+  readonly #scope: TaskScope
   /** A disk is restored while its broker is stopped, so each partition is compared once after it was opened. */
   readonly #comparisons = new WeakMap<Partition, Promise<void> | 'done'>()
 
   constructor(options: LostOffsetsOptions) {
     this.#options = options
+    this.#scope = new TaskScope(options.clock)
   }
 
   /** Whether the leader has to await `compare` before it appends a batch. */
@@ -64,6 +67,11 @@ export class LostOffsets {
     this.#options.onEvent({ level: 'warn', event: 'snapshot.offsets.skipped', message, partition: name })
   }
 
+  /** Ends the pending comparisons. Close the partitions first, so that none appends without its comparison. */
+  close(): void {
+    this.#scope.cancel()
+  }
+
   async #compare(partition: Partition): Promise<void> {
     const { clock } = this.#options
     const id = this.#separateCompanionOf(partition)
@@ -76,7 +84,7 @@ export class LostOffsets {
       } catch (error) {
         if (error instanceof UnsupportedCall) return
         if (!(error instanceof Refused)) throw error
-        await new Promise<void>((resolve) => clock.setTimer(retryMs, resolve))
+        await this.#scope.sleep(retryMs)
       }
     }
   }
