@@ -87,6 +87,10 @@ export class Raft<Entries> {
   get epoch(): number {
     return this.#state.epoch
   }
+  /** See `State.nextEpoch`. */
+  nextEpoch(): number {
+    return this.#state.nextEpoch()
+  }
   /** -1 when unknown. */
   get leaderId(): number {
     return this.#role.leaderId

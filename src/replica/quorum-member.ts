@@ -110,6 +110,9 @@ export class QuorumMember implements Replica, HostedMember {
   get epoch(): number {
     return this.#raft.epoch
   }
+  nextEpoch(): number {
+    return this.#raft.nextEpoch()
+  }
   get leaderId(): number {
     return this.isOpen ? this.lastLeaderId : -1
   }

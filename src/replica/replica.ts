@@ -22,6 +22,8 @@ export interface Replica {
   readonly member: number
   readonly role: 'follower' | 'candidate' | 'leader'
   readonly epoch: number
+  /** The epoch in which it would campaign. After a restart, that also exceeds the epochs which a restore has made it forget. */
+  nextEpoch(): number
   /** -1 when unknown. */
   readonly leaderId: number
   /** The leader of `epoch`, or -1. Unlike `leaderId`, it stays after the replica has failed, because clients may know it. */

@@ -26,6 +26,7 @@ export class FakeReplica implements Replica {
   readonly batches: Buffer[] = []
   role: Replica['role'] = 'leader'
   epoch = 3
+  nextEpoch = (): number => this.epoch + 1
   sinceFailoverMs = Infinity
   leaderId = 1
   readonly hasLeader = true

@@ -577,7 +577,7 @@ export class PartitionRunner {
     await this.#close('close')
     // Force the voters only if the membership is unchanged: the replica followed its leader until it was closed.
     if (replica.membership === membership)
-      await this.#open(member, { member, intact, revision: membership.revision, epoch: replica.epoch + 1 })
+      await this.#open(member, { member, intact, revision: membership.revision, epoch: replica.nextEpoch() })
   }
 
   /** Retries the step after a shortage, which is temporary. After any other fault it waits for the next start. */
