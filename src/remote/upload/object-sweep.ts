@@ -37,6 +37,8 @@ export class ObjectSweep {
   #cursor: { after: string | undefined } | null = null
   #dueMs = -Infinity
   #delayMs: number
+  /** How many sweeps of the whole prefix have ended. The parts of snapshots are swept after each. */
+  completed = 0
 
   constructor(context: SweepContext, prefix: string, owner: Owner) {
     this.#context = context
@@ -75,6 +77,7 @@ export class ObjectSweep {
     this.#cursor.after = await this.#sweepPage(kept, this.#cursor.after, Infinity)
     if (this.#cursor.after !== undefined) return true
     this.#cursor = null
+    this.completed++
     this.#dueMs = Math.min(this.#dueMs, this.#context.world.clock.monotonic() + this.#delayMs)
     this.#delayMs = Math.min(delayMsMax, this.#delayMs * delayFactor)
     return false

@@ -51,7 +51,7 @@ export class PartitionUploader {
     this.#prefix = partitionPrefix(context.clusterId, partition.topic.id, partition.index)
     this.history = new OwnHistory(context, this.#leadership, () => this.#sweep.expectGarbage())
     this.#sweep = new ObjectSweep(context, this.#prefix, this.history)
-    this.#snapshots = new SnapshotUploader(context, this.#leadership, this.history, this.#prefix)
+    this.#snapshots = new SnapshotUploader(context, this.#leadership, this.history, this.#prefix, this.#sweep)
   }
 
   /** Whether the leadership that this uploader belongs to still lasts. */
@@ -85,8 +85,8 @@ export class PartitionUploader {
     if (this.history.isClaimed) await this.history.writeCopy().catch(note)
     await this.#maybeEvict().catch(note)
     await this.#snapshots.upload().catch(note)
-    await this.#snapshots.sweep().catch(note)
     const hasMorePages = await this.#sweep.step(this.#manifest).catch(note)
+    await this.#snapshots.sweep().catch(note)
     if (faults[0] !== undefined) throw faults[0]
     return hasBacklog || hasMorePages
   }

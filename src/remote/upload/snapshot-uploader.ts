@@ -10,22 +10,33 @@ import { catalogLabel, type RemoteSnapshot } from '../../log/state/manifest.ts'
 import { historyOfObject, objectId } from '../histories.ts'
 import { parseSnapshotKey, snapshotKey, snapshotParts, snapshotsPrefix } from '../snapshot-objects.ts'
 import type { Leadership } from './leadership.ts'
+import type { ObjectSweep } from './object-sweep.ts'
 import type { OwnHistory } from './own-history.ts'
 import type { SavedSnapshot, UploadContext } from './tiered-partition.ts'
 
 /** Other refusals mean that a leader is changing, or that a newer snapshot has replaced the one being read. */
 const damageCodes: readonly ErrorName[] = ['INVALID_RECORD', 'CORRUPT_MESSAGE', 'KAFKA_STORAGE_ERROR']
 
+type SweepSchedule = Pick<ObjectSweep, 'completed' | 'expectGarbage'>
+
 export class SnapshotUploader {
   readonly #context: UploadContext
   readonly #leadership: Leadership
   readonly #history: OwnHistory
   readonly #prefix: string
-  /** The snapshots that were in use at the last complete sweep; null if an upload has begun since. */
+  readonly #schedule: SweepSchedule
+  /** The schedule's count and the snapshots in use at the last complete sweep; null if an upload has begun since. */
   #sweptFor: string | null = null
 
   /** @param prefix from `partitionPrefix` */
-  constructor(context: UploadContext, leadership: Leadership, history: OwnHistory, prefix: string) {
+  constructor(
+    context: UploadContext,
+    leadership: Leadership,
+    history: OwnHistory,
+    prefix: string,
+    schedule: SweepSchedule,
+  ) {
+    this.#schedule = schedule
     this.#context = context
     this.#leadership = leadership
     this.#history = history
@@ -88,7 +99,7 @@ export class SnapshotUploader {
   }
 
   async #upload({ content, ...described }: SavedSnapshot, kept: readonly SavedSnapshot[]): Promise<void> {
-    const { store, world, budget, totals } = this.#context
+    const { world, budget, totals } = this.#context
     const leadership = this.#leadership
     await this.#context.checkStoreIsUsedBy(leadership.partition.replica.voters)
     await this.#history.verify()
@@ -98,7 +109,7 @@ export class SnapshotUploader {
     this.#sweptFor = null
     for await (const part of snapshotParts(key, content())) {
       leadership.check()
-      const put = () => budget.run(part.content.length, () => store.put(part.key, [part.content]))
+      const put = () => budget.run(part.content.length, () => this.#put(part.key, part.content))
       if ((await this.#history.defendDuring(put)) === null) return
       totals.uploadedBytes += part.content.length
       totals.uploadedObjects++
@@ -109,6 +120,15 @@ export class SnapshotUploader {
     )
     const others = leadership.manifest.snapshots?.filter((one) => !isOwn(one)) ?? []
     await this.#name([...others, ...earlier, { ...described, key }].sort((a, b) => a.offset - b.offset))
+  }
+
+  async #put(key: string, content: Buffer): Promise<void> {
+    try {
+      await this.#context.store.put(key, [content])
+    } catch (error) {
+      this.#schedule.expectGarbage()
+      throw error
+    }
   }
 
   /** Follows a discard, a trim or a retirement, unless a series would be left without a snapshot for deleted records. */
@@ -130,13 +150,16 @@ export class SnapshotUploader {
     await this.#history.writeCopy()
   }
 
-  /** Removes the parts that no manifest names, if that may have changed. @throws Faulted, Refused */
+  /**
+   * Removes the parts that no manifest names, if that may have changed. It also follows each sweep of the other objects,
+   * because a put may take effect long after its timeout. @throws Faulted, Refused
+   */
   async sweep(): Promise<void> {
     const { store, snapshots, totals } = this.#context
     const history = this.#history
-    const inUse = history.namedSnapshots.join()
+    const state = [this.#schedule.completed, ...history.namedSnapshots].join()
     const mayDelete = (): boolean => history.deletable !== 'nothing'
-    if (inUse === this.#sweptFor || !mayDelete() || !snapshots.mayExist(this.#leadership.partition)) return
+    if (state === this.#sweptFor || !mayDelete() || !snapshots.mayExist(this.#leadership.partition)) return
     for (let after: string | undefined, hasMore = true; hasMore; ) {
       const { objects, isTruncated } = await store.list(this.#prefix, after)
       await history.verify()
@@ -151,7 +174,7 @@ export class SnapshotUploader {
       after = objects.at(-1)?.key
       hasMore = isTruncated
     }
-    this.#sweptFor = inUse
+    this.#sweptFor = state
   }
 
   #isGarbage(key: string): boolean {

@@ -201,3 +201,19 @@ t.test('a snapshot removes the objects below it', (t) =>
     },
   ),
 )
+
+t.test('a part of a snapshot is removed if its put takes effect after the first sweep', (t) =>
+  TieredCluster.run({ brokers: 1, configs: { 'cleanup.policy': 'snapshot' } }, async (tier, cluster) => {
+    await tier.produce(perSegment + 1)
+    await cluster.withClient(({ snapshots }) =>
+      snapshots.save({ topic: 'orders', partition: 0, offset: 1, content: Buffer.from('state') }),
+    )
+    await tier.settle()
+    const parts = () => [...tier.store.objects.keys()].filter((key) => key.includes('/snapshots/'))
+    const named = parts()
+    tier.store.objects.set(`${named[0]}`.replace(/\w+\.0$/, '0123456789abcdef.0'), Buffer.from('late'))
+    t.equal(parts().length, named.length + 1)
+    await cluster.pass(60_000)
+    t.strictSame(parts(), named)
+  }),
+)
