@@ -19,7 +19,7 @@ type Read = (file: File, into: Buffer, position: number) => Promise<number>
 
 const chunkBytes = 1_048_576
 
-/** The segment's file must not be open. After a crash, the next start repeats this. @throws Faulted */
+/** The segment's file must not be open. After a crash, the next scan of the segment finds the bytes again. @throws Faulted */
 export async function removeStrayBytes(
   context: StrayContext,
   { baseOffset, fileBytes, strays = [] }: SegmentWithStrays,
