@@ -90,7 +90,7 @@ spec:
       containers:
         - name: lograft
           # Replace this with the name under which you have pushed the image of docker/Dockerfile.
-          image: registry.example.com/lograft:0.10.0
+          image: registry.example.com/lograft:0.11.0
           # After the first start, this holds LOGRAFT_LOGRAFT_CLUSTER_ID, so that pods with empty volumes never create a new cluster.
           envFrom:
             - configMapRef: { name: lograft-cluster, optional: true }

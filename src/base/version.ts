@@ -1,2 +1,2 @@
 /** The version of the running code. package.json may differ: an upgrade replaces it before the broker restarts. */
-export const releaseVersion = '0.10.0'
+export const releaseVersion = '0.11.0'

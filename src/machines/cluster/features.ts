@@ -101,7 +101,7 @@ export const featureLevels = {
 
 export type Feature = keyof typeof featureLevels
 
-export const newestLevel = 9
+export const newestLevel = 10
 
 /** The lowest level of a release that can be a peer of this one. Data directories of older releases still open. */
 export const oldestPeerLevel = 3
