@@ -14,7 +14,7 @@ import { Deque } from '../base/deque.ts'
 import { DiskHung, Faulted, messageOf } from '../base/errors.ts'
 import { ForwardingDisk } from './forwarding-disk.ts'
 import { WaitList } from './waiting.ts'
-import type { Clock, Disk, File, RawSocket, RemoveOptions, SmallWrite, Timer, WaitLimit } from './world.ts'
+import type { Clock, Disk, File, RemoveOptions, SmallWrite, Timer, WaitLimit } from './world.ts'
 
 /**
  * 'late': the thread pool has calls, and has completed none for a third of the deadline. 'hung': it has completed none
@@ -257,15 +257,6 @@ class DeadlineFile implements File {
   }
   readAsync(into: Buffer, position: number): Promise<number> {
     return this.#disk.readInPool(this.path, () => this.#file.readAsync(into, position))
-  }
-  prefetch(position: number, length: number): Promise<boolean> {
-    return this.#disk.readInPool(
-      this.path,
-      () => this.#file.prefetch?.(position, length) ?? Promise.resolve(false),
-    )
-  }
-  sendTo(socket: RawSocket, position: number, length: number): number | null {
-    return this.#disk.progress === 'working' ? (this.#file.sendTo?.(socket, position, length) ?? null) : null
   }
   size(): number {
     return this.#file.size()

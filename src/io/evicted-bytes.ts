@@ -1,7 +1,7 @@
 import { sizeOf } from '../base/bytes.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { Faulted } from '../base/errors.ts'
-import type { DeferredBytes, Piece } from './deferred-bytes.ts'
+import type { DeferredBytes } from './deferred-bytes.ts'
 
 /** A file's copy of bytes that were dropped from memory. */
 export interface FileCopy {
@@ -31,7 +31,7 @@ export class EvictedBytes implements DeferredBytes {
     this.#copy = copy
   }
 
-  async next(bytesMax: number): Promise<Piece> {
+  async next(bytesMax: number): Promise<readonly Buffer[]> {
     const buffer = await this.#copy.read(this.#bytesRead, Math.min(bytesMax, this.length - this.#bytesRead))
     this.#bytesRead += buffer.length
     this.#crc = crc32c(buffer, this.#crc)
@@ -40,7 +40,7 @@ export class EvictedBytes implements DeferredBytes {
         throw new Faulted('bytes', `${this.length} bytes of a response have changed on the disk`)
       this.#copy.release()
     }
-    return { bytes: buffer.length, unsent: [buffer] }
+    return [buffer]
   }
 
   discard(): void {

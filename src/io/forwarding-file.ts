@@ -1,4 +1,4 @@
-import type { File, RawSocket } from './world.ts'
+import type { File } from './world.ts'
 
 /** Passes every call on. A subclass overrides those that it changes. */
 export class ForwardingFile implements File {
@@ -21,12 +21,6 @@ export class ForwardingFile implements File {
   }
   readAsync(into: Buffer, position: number): Promise<number> {
     return this.#file.readAsync(into, position)
-  }
-  prefetch(position: number, length: number): Promise<boolean> {
-    return this.#file.prefetch?.(position, length) ?? Promise.resolve(false)
-  }
-  sendTo(socket: RawSocket, position: number, length: number): number | null {
-    return this.#file.sendTo?.(socket, position, length) ?? null
   }
   sync(): Promise<void> {
     return this.#file.sync()

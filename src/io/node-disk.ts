@@ -11,9 +11,9 @@ import { FileCaller } from './file-caller.ts'
 import { largeBytes } from './file-calls.ts'
 import { isForeignName } from './foreign-files.ts'
 import { lockFile } from './node-lock.ts'
+import { PageCacheCalls } from './page-cache-calls.ts'
 import type { PoolCalls } from './pool-calls.ts'
-import { SendFile } from './send-file.ts'
-import type { Disk, File, RawSocket, SmallWrite, WaitLimit } from './world.ts'
+import type { Disk, File, SmallWrite, WaitLimit } from './world.ts'
 
 const { O_CREAT, O_RDONLY, O_RDWR } = fs.constants
 const flags = { read: O_RDONLY, write: O_RDWR, create: O_RDWR | O_CREAT }
@@ -56,7 +56,7 @@ export class NodeDisk implements Disk {
 
   limitWaits(limitMs: number, onFailure?: (cause: Error) => void): WaitLimit {
     // Reads need this addon from now on, and its file may be on the disk that will hang.
-    SendFile.get()
+    PageCacheCalls.get()
     return this.#caller.limitWaits(limitMs, onFailure)
   }
 
@@ -185,6 +185,9 @@ export class NodeDisk implements Disk {
   }
 }
 
+/** Reads of this size go through a backlog, and exceed the kernel's usual readahead, so each would wait for the disk. */
+const sequentialReadBytesMin = 512 * 1024
+
 class NodeFile implements File {
   readonly path: string
   readonly #fd: number
@@ -275,7 +278,8 @@ class NodeFile implements File {
   #readSome(into: Buffer, at: number, position: number): number {
     const { data } = this.#caller
     const length = into.length - at
-    const cached = data && SendFile.get()?.readCached(this.#fd, at === 0 ? into : into.subarray(at), position)
+    const cached =
+      data && PageCacheCalls.get()?.readCached(this.#fd, at === 0 ? into : into.subarray(at), position)
     if (typeof cached === 'number') return cached
     if (data !== null && cached === 'uncached')
       return data.copy(
@@ -305,6 +309,7 @@ class NodeFile implements File {
     const operation = `read ${this.path}`
     return new Promise((resolve, reject) => {
       this.#begin(operation)
+      if (into.length >= sequentialReadBytesMin) PageCacheCalls.get()?.widenReadahead(this.#fd)
       let done = 0
       const step = (): void => {
         this.#pool.read(this.#fd, into, done, into.length - done, position + done, (cause, got) => {
@@ -319,23 +324,6 @@ class NodeFile implements File {
       }
       step()
     })
-  }
-
-  async prefetch(position: number, length: number): Promise<boolean> {
-    this.#begin(`read ${this.path}`)
-    try {
-      return (await SendFile.get()?.prefetch(this.#fd, position, length)) === true
-    } finally {
-      this.#finish()
-    }
-  }
-
-  sendTo(socket: RawSocket, position: number, length: number): number | null {
-    const sendFile = SendFile.get()
-    if (sendFile === null) return null
-    const descriptor = socket.idleDescriptor()
-    attempt(`read ${this.path}`, () => this.#checkOpen())
-    return descriptor === null ? 0 : sendFile.send(descriptor, this.#fd, position, length)
   }
 
   sync(): Promise<void> {

@@ -7,7 +7,7 @@ import { type PinnedAddress, raceAddresses } from './address-race.ts'
 import { acceptedCount, boundPortOf, listenOn } from './node-listen.ts'
 import { runtime } from './runtime.ts'
 import { sharedLookup } from './shared-lookup.ts'
-import type { Connection, ListeningPort, Net, RawSocket } from './world.ts'
+import type { Connection, ListeningPort, Net } from './world.ts'
 
 /** As in node-clock.ts: fake timers of a test runner must not stop a broker. */
 const { clearTimeout, setTimeout } = timers
@@ -126,17 +126,8 @@ export class NodeNet implements Net {
   }
 }
 
-/** Node exposes the descriptor only on the private handle, and not on Windows. */
-function rawSocketOf(socket: net.Socket): RawSocket | undefined {
-  const descriptor = (socket as { _handle?: { fd?: number } | null })._handle?.fd ?? -1
-  if ('encrypted' in socket || descriptor < 0) return undefined
-  // `writable` turns false before the descriptor is closed, so a number that was reused is never returned.
-  return { idleDescriptor: () => (socket.writable && socket.writableLength === 0 ? descriptor : null) }
-}
-
 export class NodeConnection implements Connection {
   readonly remote: string
-  readonly raw: RawSocket | undefined
   onData: (chunk: Buffer) => void = () => {}
   readInto: () => Buffer | null = () => null
   onClose: (fault: Faulted | null) => void = () => {}
@@ -149,7 +140,6 @@ export class NodeConnection implements Connection {
     this.#socket = socket
     this.#reader = reader
     this.remote = `${socket.remoteAddress ?? '?'}:${socket.remotePort ?? 0}`
-    this.raw = rawSocketOf(socket)
     reader.onData = (chunk) => this.onData(chunk)
     reader.readInto = () => this.readInto()
     socket.on('drain', () => this.onDrain())

@@ -173,13 +173,6 @@ export interface File {
   read(into: Buffer, position: number): number
   /** As `read`, on the thread pool: for reads that may reach the device. */
   readAsync(into: Buffer, position: number): Promise<number>
-  /** Loads a range into the page cache for `sendTo`. Resolves with false if the caller has to read it instead. */
-  prefetch?(position: number, length: number): Promise<boolean>
-  /**
-   * Sends cached bytes without copying them, so they must not be changed or truncated until the peer has received them.
-   * Returns how many the socket has accepted, or null if this file cannot be sent.
-   */
-  sendTo?(socket: RawSocket, position: number, length: number): number | null
   /**
    * fdatasync. A failure is final for this file and must not be retried: the kernel may have dropped the
    * dirty pages.
@@ -234,8 +227,6 @@ export interface Connection {
   readonly remote: string
   /** With TLS: a secret that only the two ends of this session have (RFC 5705). */
   readonly sessionKey?: Buffer
-  /** Absent unless written bytes reach a socket of the system unchanged, which excludes TLS. */
-  readonly raw?: RawSocket | undefined
   /** Receives bytes. The chunk is valid only until the handler returns, unless it lies in memory from `readInto`. */
   onData: (chunk: Buffer) => void
   /**
@@ -261,12 +252,6 @@ export interface Connection {
   end(): void
   /** Closes the connection at once and drops the queued bytes. */
   destroy(): void
-}
-
-/** The target of `File.sendTo`. */
-export interface RawSocket {
-  /** The descriptor, for immediate use. null while earlier bytes wait for the socket, and when it is closing. */
-  idleDescriptor(): number | null
 }
 
 export interface Random {

@@ -41,7 +41,6 @@
  */
 
 import type { Faulted, OutOfResources } from '../base/errors.ts'
-import type { RawSocket } from '../io/world.ts'
 import type { EndTransactionMarker } from '../records/end-transaction-marker.ts'
 import type {
   CompactionBacklog,
@@ -129,11 +128,6 @@ export interface LogView {
    * files are pinned. The caller releases it.
    */
   pinExtent(offset: number, limits: ExtentLimits): PinnedExtent | null
-  /**
-   * The largest run of indexed batches in one segment that begins at `offset`. null unless it can be sent without
-   * being read. `boundOffset` must be committed. @throws Faulted
-   */
-  fileRecords(offset: number, limits: Omit<FetchLimits, 'minOne'>): FileRecords | null
   /**
    * Size of the batches between two offsets, which are base offsets of batches. Exact near the end of the
    * log, elsewhere rounded to index entries; 0 only when there is no batch.
@@ -441,8 +435,8 @@ export interface FetchLimits {
   /** The first batch is returned even if it is larger than `maxBytes`. */
   readonly minOne: boolean
   /**
-   * The caller only passes the batches on with their checksums, which the receiver can compare. The read then skips the
-   * checksums of trusted batches (segment/segment.ts), and verifies only the header fields that no checksum covers.
+   * The batches go to a follower, which compares their checksums. The read then verifies only the header fields that no
+   * checksum covers. Consumers do not qualify, because kafkajs and librdkafka compare nothing by default.
    */
   readonly isRelayed?: boolean | undefined
 }
@@ -487,22 +481,6 @@ export interface PinnedExtent {
   readBytes(bytesRead: number, length: number): Promise<Buffer>
   /** Does nothing the second time. */
   release(): void
-}
-
-/** Whole batches in a file, as in Kafka's class of this name. Look them up again after an await. */
-export interface FileRecords {
-  /** Loads them into the page cache. Resolves with false if they have to be read instead. @throws Faulted */
-  prefetch(): Promise<boolean>
-  /** Sends about as many as the socket accepts. Returns null if they have to be read instead. @throws Faulted */
-  sendTo(socket: RawSocket): SentBatches | null
-}
-
-/** Whole batches up to `nextOffset`, with a size of `bytes`. */
-export interface SentBatches {
-  /** Their last bytes, which the socket has not accepted. The caller writes and releases them. */
-  readonly unsent: readonly Buffer[]
-  readonly bytes: number
-  readonly nextOffset: number
 }
 
 export interface RecordPlace {

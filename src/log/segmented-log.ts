@@ -443,10 +443,6 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
     }
   }
 
-  fileRecords(offset: number, limits: Omit<face.FetchLimits, 'minOne'>): face.FileRecords | null {
-    return offset < this.cleanOffset ? null : this.#reader.fileRecords(offset, limits)
-  }
-
   scrub(offset: number, bytesMax: number): Promise<face.ScrubStep> {
     return scrubBatches(this, this.#parts, offset, bytesMax)
   }

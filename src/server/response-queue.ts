@@ -66,11 +66,6 @@ export class ResponseQueue {
     return this.#recentBytes < windowBytesMin / 2 ? 'unknown' : 'keeping up'
   }
 
-  /** To be called for bytes that have reached the socket without this queue. */
-  countSent(bytes: number): void {
-    this.#recentBytes = Math.min(this.#recentBytes + bytes, recentBytesMax)
-  }
-
   /** Removes and returns what the socket has not been given. */
   takeQueued(): Buffer[] {
     const buffers = this.#queue.takeQueued()
@@ -91,7 +86,8 @@ export class ResponseQueue {
     const { windowBytes } = this
     const { queuedBytes } = this.#queue
     this.#queue.flush(Math.min(this.#partBytes, windowBytes), 2 * windowBytes)
-    this.countSent(queuedBytes - this.#queue.queuedBytes)
+    const sentBytes = queuedBytes - this.#queue.queuedBytes
+    this.#recentBytes = Math.min(this.#recentBytes + sentBytes, recentBytesMax)
     this.#count()
   }
 

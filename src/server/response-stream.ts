@@ -1,19 +1,13 @@
 /**
  * The responses of one connection, some parts of which are not in memory yet. Whenever the socket has taken all that
  * came before, the next piece is read and passed to the `ResponseQueue`. So a client holds one piece, however large its
- * response is and however slowly it reads, and the few buffers in use come from the pool. Where possible, a piece
- * goes from its file straight to the socket. What is in memory can become such a part too, by moving to the spool.
+ * response is and however slowly it reads, and the few buffers in use come from the pool. What is in memory can
+ * become such a part too, by moving to the spool.
  */
 import { type BufferPool, releaseAll } from '../base/buffer-pool.ts'
 import { sizeOf } from '../base/bytes.ts'
-import {
-  type DeferredBytes,
-  discardAll,
-  isInMemory,
-  type Piece,
-  type ResponsePart,
-} from '../io/deferred-bytes.ts'
-import type { Clock, Connection, RawSocket } from '../io/world.ts'
+import { type DeferredBytes, discardAll, isInMemory, type ResponsePart } from '../io/deferred-bytes.ts'
+import type { Clock, Connection } from '../io/world.ts'
 import type { ReadLines } from './read-slots.ts'
 import { type ResponseMemory, type StalledResponses, windowBytesMin } from './response-memory.ts'
 import { ResponseQueue } from './response-queue.ts'
@@ -54,8 +48,6 @@ export class ResponseStream implements StalledResponses {
   readonly #queue: ResponseQueue
   readonly #context: StreamContext
   readonly #owner: StreamOwner
-  /** The connection's socket, which is idle only when the queue is empty too. */
-  readonly #socket: RawSocket | undefined
   /** What cannot be queued yet. Except during an eviction, the first section has unread bytes and no buffers. */
   #sections: Section[] = []
   /** The size of `#sections`: in buffers, which count against the memory for responses, and unread. */
@@ -68,13 +60,6 @@ export class ResponseStream implements StalledResponses {
     this.#queue = new ResponseQueue(connection, context.responseMemory, context.buffers)
     this.#context = context
     this.#owner = owner
-    const { raw } = connection
-    this.#socket = raw && {
-      idleDescriptor: () => {
-        this.#queue.flush(context.clock.monotonic())
-        return this.#isClosed || this.#queue.waitingBytes > 0 ? null : raw.idleDescriptor()
-      },
-    }
   }
 
   /** Bytes that wait for the client, for `flush` or for a read; 0 while the client keeps up. */
@@ -193,10 +178,8 @@ export class ResponseStream implements StalledResponses {
       for (let bytes = 0; bytes < Math.min(pieceBytes, this.windowBytes) / 2; ) {
         const [section] = this.#sections
         if (section?.deferred?.isCached !== isCached) break
-        const { bytes: size, unsent } = await this.#read(section, section.deferred)
-        bytes += size
-        const isSocketFull = unsent.length > 0 && sizeOf(unsent) < size
-        if (isSocketFull || this.stalledSinceMs !== null) break
+        bytes += await this.#read(section, section.deferred)
+        if (this.stalledSinceMs !== null) break
       }
     } catch (error) {
       if (!this.#isClosed) this.#owner.onFailure(error)
@@ -211,22 +194,22 @@ export class ResponseStream implements StalledResponses {
     this.#owner.onProgress()
   }
 
-  /** Moves the next piece of the first section to the socket or the queue. Its memory is reserved during the read. */
-  async #read(section: Section, deferred: DeferredBytes): Promise<Piece> {
+  /** Moves the next piece of the first section to the queue, and returns its size. Its memory is reserved meanwhile. */
+  async #read(section: Section, deferred: DeferredBytes): Promise<number> {
     const memory = this.#context.responseMemory
     const bytesMax = Math.min(pieceBytes, this.windowBytes)
     const { charged } = memory.reserve(Math.min(bytesMax, section.unreadBytes))
     try {
-      const piece = await deferred.next(bytesMax, this.#socket)
-      if (this.#isClosed) releaseAll(piece.unsent)
+      const piece = await deferred.next(bytesMax)
+      const bytes = sizeOf(piece)
+      if (this.#isClosed) releaseAll(piece)
       else {
-        section.unreadBytes -= piece.bytes
-        this.#unreadBytes -= piece.bytes
-        this.#queue.countSent(piece.bytes - sizeOf(piece.unsent))
-        this.#queue.add(piece.unsent, piece.unsent)
+        section.unreadBytes -= bytes
+        this.#unreadBytes -= bytes
+        this.#queue.add(piece, piece)
         this.#advance()
       }
-      return piece
+      return bytes
     } finally {
       memory.release(charged)
     }

@@ -23,7 +23,7 @@ t.test(
     const users = ['src', 'client']
       .flatMap((top) => pathsBelow(join(root, top)).map((file) => `${top}/${file}`))
       .filter((path) => path.endsWith('.ts') && signs.test(readFileSync(join(root, path), 'utf8')))
-    t.ok(users.includes('src/io/send-file.ts'))
+    t.ok(users.includes('src/io/page-cache-calls.ts'))
     t.strictSame(
       users.filter((path) => !page.includes(path)),
       [],

@@ -9,7 +9,7 @@ import { DiskHung } from '../../src/base/errors.ts'
 import { DeadlineDisk } from '../../src/io/deadline-disk.ts'
 import { NodeClock } from '../../src/io/node-clock.ts'
 import { NodeDisk } from '../../src/io/node-disk.ts'
-import { SendFile } from '../../src/io/send-file.ts'
+import { PageCacheCalls } from '../../src/io/page-cache-calls.ts'
 import { newDirectory } from '../support/directory.ts'
 import { until } from '../support/until.ts'
 import { imitating } from './imitating.ts'
@@ -50,7 +50,7 @@ t.test('while a call is overdue, changes are refused or wait, and cached reads c
   t.throws(() => file.write([Buffer.from('x')], 0), DiskHung)
   t.throws(() => disk.rename(file.path, `${root}/other`), DiskHung)
   const skip =
-    (SendFile.get()?.readCached(witness, Buffer.alloc(3), 0) ?? 'unsupported') === 'unsupported' &&
+    (PageCacheCalls.get()?.readCached(witness, Buffer.alloc(3), 0) ?? 'unsupported') === 'unsupported' &&
     'platform: no RWF_NOWAIT'
   t.doesNotThrow(() => file.read(Buffer.alloc(3), 0), 'a cached read', { skip })
   const written = file.writeAsync([Buffer.from('d')], 3)

@@ -16,7 +16,7 @@ for (const name of [
   'io/address-race',
   'io/node-net',
   'io/node-tls',
-  'io/send-file',
+  'io/page-cache-calls',
   'io/direct-writer',
 ]) {
   t.test(`test/${name}.test.ts passes on the image's Node`, { skip }, async (t) => {

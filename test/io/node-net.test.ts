@@ -30,12 +30,3 @@ t.test(
     await listener.close()
   },
 )
-
-t.test('an idle connection has a descriptor for sendfile, except on Windows', async (t) => {
-  const net = new NodeNet()
-  const listener = await net.listen({ host: '127.0.0.1', port: 0 }, () => {})
-  const connection = await net.connect({ host: '127.0.0.1', port: listener.port, timeoutMs: 60_000 })
-  t.equal(typeof connection.raw?.idleDescriptor(), process.platform === 'win32' ? 'undefined' : 'number')
-  connection.destroy()
-  await listener.close()
-})

@@ -112,7 +112,6 @@ t.test('pinned batches that are only in memory stay readable after the log is di
   const { log } = store.first
   await store.rounds(5)
   const limits = { boundOffset: log.end, maxBytes: mebibyte }
-  t.equal(log.fileRecords(4, limits), null, 'they cannot be sent from the file')
   const pinned = log.pinExtent(0, limits)
   t.match(await pinned?.read(0, 0, mebibyte), { nextOffset: 12 })
   await log.discard()

@@ -54,7 +54,7 @@ function onDisk(length: number, read: () => Promise<void> = async () => {}): Def
       const bytes = Math.min(bytesMax, left)
       left -= bytes
       await read()
-      return { bytes, unsent: [Buffer.alloc(bytes)] }
+      return [Buffer.alloc(bytes)]
     },
   }
 }

@@ -50,10 +50,7 @@ export function isSkipped(read: ReadBatches, { boundOffset }: FetchLimits): bool
   return read.bytes > 0 && read.nextOffset < boundOffset && !hasRecords(read)
 }
 
-/** A damaged batch is never taken for empty, because skipping or joining it would hide the damage from the consumer. */
-function isEmpty(run: Buffer, at: number): boolean {
-  return batch.recordCount(run, at) === 0 && batch.verifyCrc(run, at)
-}
+const isEmpty = (run: Buffer, at: number): boolean => batch.recordCount(run, at) === 0
 
 function hasRecords({ batches }: ReadBatches): boolean {
   for (const run of batches) {
@@ -75,8 +72,6 @@ export function joinEmptyBatches(runs: readonly Buffer[]): Buffer[] {
     let from = 0
     for (let at = 0, size = 0; run.length - at >= batch.batchHeaderSize; at += size) {
       size = batch.batchSize(run, at)
-      // Stop at a damaged length, which is for the consumer to report.
-      if (size < batch.batchHeaderSize) break
       if (size > batch.batchHeaderSize || !isEmpty(run, at)) emptyFrom = -1
       else if (emptyFrom < 0) emptyFrom = batch.baseOffset(run, at)
       else {

@@ -7,24 +7,16 @@
  */
 import { releaseAll } from '../../base/buffer-pool.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
-import type { DeferredBytes, Piece } from '../../io/deferred-bytes.ts'
+import type { DeferredBytes } from '../../io/deferred-bytes.ts'
 import { EvictedBytes } from '../../io/evicted-bytes.ts'
-import type { RawSocket } from '../../io/world.ts'
-import type {
-  FetchLimits,
-  FileRecords,
-  LogView,
-  PinnedExtent,
-  ReadBatches,
-  SentBatches,
-} from '../../log/log.ts'
+import type { FetchLimits, LogView, PinnedExtent, ReadBatches } from '../../log/log.ts'
 import { recordCount } from '../../records/batch.ts'
 import { batchPositions } from '../../records/scan.ts'
 
 export interface RecordSource {
   /** Of the partition, for messages. */
   readonly name: string
-  readonly log: Pick<LogView, 'read' | 'fileRecords'>
+  readonly log: Pick<LogView, 'read'>
   /** Waits for a read, but not for a hung disk. */
   waitFor<Value>(read: Value | Promise<Value>): Promise<Value>
   /** Called when the batches cannot be sent as announced, and announcing them again would fail in the same way. */
@@ -60,15 +52,15 @@ export class DeferredRecords implements DeferredBytes {
     this.#hasAdjacentEmptyBatches(preceding)
   }
 
-  async next(bytesMax: number, socket: RawSocket | undefined): Promise<Piece> {
+  async next(bytesMax: number): Promise<readonly Buffer[]> {
     if (this.#largeBatch === null) {
       const start = this.length - this.#bytesLeft
-      const piece = await this.#nextBatches(bytesMax, socket)
-      if (piece.bytes <= bytesMax + slackBytes || bytesMax >= ampleBytes) {
+      const { batches, bytes } = await this.#nextBatches(bytesMax)
+      if (bytes <= bytesMax + slackBytes || bytesMax >= ampleBytes) {
         this.#releaseIfRead()
-        return piece
+        return batches
       }
-      this.#largeBatch = this.#evict(piece.unsent, start)
+      this.#largeBatch = this.#evict(batches, start)
     }
     return await this.#largeBatch.next(bytesMax)
   }
@@ -91,26 +83,12 @@ export class DeferredRecords implements DeferredBytes {
     if (this.#bytesLeft === 0) this.#pinned.release()
   }
 
-  /** The result exceeds `bytesMax` only if it is a single batch, none of which has been sent. */
-  async #nextBatches(bytesMax: number, socket: RawSocket | undefined): Promise<Piece> {
+  /** The result exceeds `bytesMax` only if it is a single batch. */
+  async #nextBatches(bytesMax: number): Promise<ReadBatches> {
     const maxBytes = Math.min(bytesMax, this.#bytesLeft)
-    const limits = { boundOffset: this.#endOffset, maxBytes, minOne: true, isRelayed: true }
+    const limits = { boundOffset: this.#endOffset, maxBytes, minOne: true }
     try {
-      if (socket !== undefined && (await this.#prefetch(limits))) {
-        const sent = this.#fileRecords(limits)?.sendTo(socket)
-        if (sent != null) {
-          this.#followsEmptyBatch = false
-          return this.#accept(sent)
-        }
-      }
-      const {
-        batches: unsent,
-        bytes,
-        nextOffset,
-      } = (await this.#readLog(limits)) ?? (await this.#readPinned(maxBytes))
-      const piece = this.#accept({ unsent, bytes, nextOffset })
-      if (this.#hasAdjacentEmptyBatches(unsent)) this.#reject(piece, 'include adjacent empty batches')
-      return piece
+      return this.#accept((await this.#readLog(limits)) ?? (await this.#readPinned(maxBytes)))
     } catch (error) {
       // Batches that have left the log cannot be announced again, and their faults are not the partition's.
       if (this.#isInLog) this.#source.onUnfit(error)
@@ -124,21 +102,6 @@ export class DeferredRecords implements DeferredBytes {
 
   get #isInLog(): boolean {
     return this.#pinned.isInLog(this.#offset)
-  }
-
-  #fileRecords(limits: FetchLimits): FileRecords | null {
-    return this.#isInLog ? this.#source.log.fileRecords(this.#offset, limits) : null
-  }
-
-  /** Resolves with whether the next batches are ready to be sent from their file. */
-  async #prefetch(limits: FetchLimits): Promise<boolean> {
-    try {
-      return (await this.#source.waitFor(this.#fileRecords(limits)?.prefetch())) === true
-    } catch (error) {
-      // The read that follows tells a deleted segment from a fault that matters.
-      if (error instanceof Faulted) return false
-      throw error
-    }
   }
 
   /** Resolves with null if the batches have left the log, before or during the read. */
@@ -165,18 +128,19 @@ export class DeferredRecords implements DeferredBytes {
     }
   }
 
-  #accept(piece: SentBatches): Piece {
+  #accept(piece: ReadBatches): ReadBatches {
     const { bytes, nextOffset } = piece
     this.#offset = nextOffset
     this.#bytesLeft -= bytes
     const hasAnnouncedSize =
       nextOffset === this.#endOffset ? this.#bytesLeft === 0 : bytes > 0 && this.#bytesLeft > 0
     if (!hasAnnouncedSize) this.#reject(piece, 'have changed')
+    if (this.#hasAdjacentEmptyBatches(piece.batches)) this.#reject(piece, 'include adjacent empty batches')
     return piece
   }
 
-  #reject({ unsent }: Piece, problem: string): never {
-    releaseAll(unsent)
+  #reject({ batches }: ReadBatches, problem: string): never {
+    releaseAll(batches)
     throw this.#refusal(problem)
   }
 

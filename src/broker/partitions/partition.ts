@@ -486,15 +486,10 @@ export class Partition {
    */
   readLocal(
     offset: number,
-    { maxBytes, minOne, boundOffset, isRelayed }: FetchLimits,
+    { maxBytes, minOne, boundOffset }: FetchLimits,
   ): ReadBatches | Promise<ReadBatches> {
     const bound = Math.min(boundOffset, this.replica.highWatermark)
-    const read = readForConsumer(this.replica.log, offset, {
-      maxBytes,
-      minOne,
-      boundOffset: bound,
-      isRelayed,
-    })
+    const read = readForConsumer(this.replica.log, offset, { maxBytes, minOne, boundOffset: bound })
     return read instanceof Promise ? this.#reportingFaults(read) : read
   }
 

@@ -279,11 +279,6 @@ export class FetchResponse {
     return read.bytes
   }
 
-  /** The broker's own services decode what they fetch. Their batches are verified here, where a repair can begin. */
-  get #isRelayed(): boolean {
-    return !serviceListeners.includes(this.#context.listener)
-  }
-
   /** Whether memory is short, and a read may return a large first batch, to which no limit applies. */
   #needsAdmission(availableBytes: number, partitionMaxBytes: number): boolean {
     if (this.#limits.shortage === null || this.#bytes > 0) return false
@@ -318,7 +313,8 @@ export class FetchResponse {
     const bytes = Math.min(availableBytes, limits.maxBytes)
     const immediateBytes = Math.min(fetchImmediateBytes, this.#limits.heldBytes)
     if (bytes < fetchDeferredBytesMin || this.#heldBytes + bytes <= immediateBytes) return null
-    if (!this.#isRelayed) return null
+    // The broker's own services decode a whole response at once, so deferring would save no memory.
+    if (serviceListeners.includes(this.#context.listener)) return null
     const { shortage } = this.#limits
     if (shortage !== null && this.#deferred.size * extentHeapBytes >= shortage.windowBytes) return null
     const minOne = shortage !== null && this.#bytes === 0
@@ -348,7 +344,6 @@ export class FetchResponse {
         maxBytes: Math.ceil((maxBytes - records.bytes) / parts),
         minOne: this.#bytes + records.bytes === 0,
         boundOffset,
-        isRelayed: this.#isRelayed,
       })
       const read = reading instanceof Promise ? await reading : reading
       this.#context.transfer(read.batches)

@@ -84,7 +84,5 @@ export async function* chunksBetween(
     // No read may outlive this call, because the caller may reuse `memory` or close the log.
     await reading
   }
-  if (scan.problem === null) return
-  segment.distrust(scan.nextOffset)
-  throw damaged(segment.file.path, scan.problem.position, scan.problem.detail)
+  if (scan.problem !== null) throw damaged(segment.file.path, scan.problem.position, scan.problem.detail)
 }

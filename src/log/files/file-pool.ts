@@ -19,7 +19,7 @@
 import { assert } from '../../base/assert.ts'
 import { Faulted, isDiskFull, OutOfResources } from '../../base/errors.ts'
 import { Semaphore } from '../../io/waiting.ts'
-import type { Disk, File, RawSocket, WritePurpose } from '../../io/world.ts'
+import type { Disk, File, WritePurpose } from '../../io/world.ts'
 
 export interface FilePoolOptions {
   readonly disk: Pick<Disk, 'open' | 'stat' | 'rename'>
@@ -321,15 +321,6 @@ class PooledFile implements File {
   async readAsync(into: Buffer, position: number): Promise<number> {
     this.checkOpen()
     return await this.#pool.run(this, (handle) => handle.readAsync(into, position))
-  }
-
-  prefetch(position: number, length: number): Promise<boolean> {
-    return this.#pool.run(this, (handle) => handle.prefetch?.(position, length) ?? Promise.resolve(false))
-  }
-
-  sendTo(socket: RawSocket, position: number, length: number): number | null {
-    this.checkOpen()
-    return this.#pool.acquire(this).sendTo?.(socket, position, length) ?? null
   }
 
   async sync(): Promise<void> {

@@ -5,18 +5,10 @@
 
 import { releaseAll } from '../../base/buffer-pool.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
-import type {
-  ExtentLimits,
-  FetchLimits,
-  FileRecords,
-  PinnedExtent,
-  ReadBatches,
-  RecordPlace,
-} from '../log.ts'
+import type { ExtentLimits, FetchLimits, PinnedExtent, ReadBatches, RecordPlace } from '../log.ts'
 import type { LogContext } from '../log-context.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { ReadSlice } from './batch-cursor.ts'
-import { SegmentRecords } from './file-records.ts'
 import type { CachedTail } from './page-cache.ts'
 import { extentIn, PinnedSegments } from './pinned-extent.ts'
 import { type ReadableLog, SegmentReader, StaleRead } from './segment-reader.ts'
@@ -127,21 +119,6 @@ export class LogReader {
     if (extent === null || !this.#context.files.mayPin(extent.spans.map(({ segment }) => segment.file)))
       return null
     return new PinnedSegments(this.#log, extent, this.#context)
-  }
-
-  /** See Log.fileRecords. @throws Faulted */
-  fileRecords(offset: number, { boundOffset, maxBytes }: Omit<FetchLimits, 'minOne'>): FileRecords | null {
-    // Without syncs, a new leader may truncate committed batches, which changes pages that a socket still holds.
-    if (this.#context.settings().syncsEveryWrite !== true) return null
-    const segment = this.#log.segments.holding(offset)
-    if (segment === undefined || offset < this.#log.start) return null
-    const from = segment.floorOfOffset(offset)
-    const to = segment.lastBoundary(
-      from.position + maxBytes,
-      Math.min(boundOffset, segment.flushedEnd.offset),
-    )
-    if (from.offset !== offset || to.position <= from.position || !segment.isSendable(from, to)) return null
-    return new SegmentRecords(segment, from, to, this.#segmentReader, this.#context)
   }
 
   /** See Log.bytesBetween. */

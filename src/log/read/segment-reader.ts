@@ -1,7 +1,6 @@
 /**
  * Reads whole batches from the segments of a log: from the page cache on the event loop, from the disk in the
- * thread pool, where a trip costs about 60 us of CPU. One read returns many batches, and only the headers
- * near its two ends are looked at.
+ * thread pool, where a trip costs about 60 us of CPU. One read returns many batches, and verifies them.
  */
 
 import { release } from '../../base/buffer-pool.ts'
@@ -128,7 +127,6 @@ export class SegmentReader {
         return tried === limits ? slice : { ...slice, mayContinue: false }
       } catch (error) {
         if (!isDamage(error) || segment.isRemoved) throw error
-        segment.distrust(read.offset)
         if (tried !== limits && tried.maxBytes === 0) {
           this.#log.onCorruption(error)
           throw error

@@ -19,7 +19,6 @@ import type { ControlEntries } from '../state/control-entries.ts'
 import { Preallocation } from './preallocation.ts'
 import { scanFileNow } from './scan.ts'
 import { EntryList, IndexDamaged, type OnIndexEntry, type SegmentIndex } from './segment-index.ts'
-import { VerifiedRanges } from './verified-ranges.ts'
 
 /** Where the segments of a log have their files. */
 export interface SegmentStore {
@@ -97,7 +96,6 @@ export class Segment implements SegmentSummary {
   readonly #store: SegmentStore
   /** These parts are created at their first use, because a start finds many segments that are never read or written. */
   #openedFile: File | null = null
-  #verifiedRanges: VerifiedRanges | null = null
   #zeros: Preallocation | null = null
   #openedIndex: SegmentIndex | null
   #totals: SegmentTotals
@@ -106,10 +104,6 @@ export class Segment implements SegmentSummary {
   lastAppendMs: number
   /** Bytes that an earlier process wrote: they may not be in the page cache. */
   readonly recoveredBytes: number
-  /** The batches below this offset are *trusted* only once they are verified. Later ones were checked on arrival. */
-  #trustedFrom: number
-  /** Whether a batch without records was written or verified. Only compaction and repairs create those. */
-  #hasEmptyBatch = false
   /**
    * The damage that `rebuildIndex` has found. It is remembered, because consumers repeat a failed fetch and each would
    * scan the segment again.
@@ -141,7 +135,6 @@ export class Segment implements SegmentSummary {
     this.#totals = content?.totals ?? new SegmentTotals(baseOffset)
     this.#holes = content?.holes ?? noItems
     this.recoveredBytes = this.#totals.bytes
-    this.#trustedFrom = this.#totals.endOffset
     this.firstAppendMs = content?.firstAppendMs ?? 0
     this.lastAppendMs = content?.lastAppendMs ?? 0
     content?.entries?.forEach(this.#addEntry)
@@ -151,11 +144,6 @@ export class Segment implements SegmentSummary {
   get file(): File {
     this.#openedFile ??= this.#store.openBatches(this.baseOffset)
     return this.#openedFile
-  }
-
-  get #verified(): VerifiedRanges {
-    this.#verifiedRanges ??= new VerifiedRanges()
-    return this.#verifiedRanges
   }
 
   get #preallocation(): Preallocation {
@@ -202,7 +190,6 @@ export class Segment implements SegmentSummary {
   setHoles(holes: readonly Hole[]): void {
     this.#holes = holes
     this.#damage = null
-    this.distrust()
   }
 
   intactRuns(): RunBeforeHole[] {
@@ -250,10 +237,8 @@ export class Segment implements SegmentSummary {
     this.lastAppendMs = nowMs
     const interval = this.#store.indexIntervalBytes
     for (const bytes of batches) {
-      for (let at = 0; at < bytes.length; at += batch.batchSize(bytes, at)) {
+      for (let at = 0; at < bytes.length; at += batch.batchSize(bytes, at))
         this.#totals.add(bytes, at, interval, onEntry)
-        this.#hasEmptyBatch ||= batch.recordCount(bytes, at) === 0
-      }
     }
   }
 
@@ -417,39 +402,21 @@ export class Segment implements SegmentSummary {
    * @throws Faulted 'bytes'
    */
   verify(
-    { bytes, position, nextOffset }: SegmentSlice,
+    { bytes, position }: SegmentSlice,
     controlEntries: Pick<ControlEntries, 'epochOf'>,
     isRelayed = false,
   ): void {
     if (bytes.length === 0) return
-    const from = batch.baseOffset(bytes, 0)
-    const isTrusted = this.#isTrusted(from, nextOffset)
-    const skipsChecksums = isTrusted && isRelayed
-    let offset = from
+    // Unflushed batches were checked on arrival, and have never left memory.
+    const checksummedBytes = isRelayed ? 0 : this.flushedEnd.position - position
+    let offset = batch.baseOffset(bytes, 0)
     for (let at = 0; at < bytes.length; at += batch.batchSize(bytes, at)) {
       const problem =
         headerProblem(bytes, at, offset) ??
-        contentProblem(bytes, at, controlEntries.epochOf(offset), skipsChecksums)
+        contentProblem(bytes, at, controlEntries.epochOf(offset), at >= checksummedBytes)
       if (problem !== null) throw damaged(this.file.path, position + at, problem)
       offset = batch.nextOffset(bytes, at)
-      this.#hasEmptyBatch ||= batch.recordCount(bytes, at) === 0
     }
-    if (!isTrusted) this.#verified.add(from, nextOffset)
-  }
-
-  /** Makes every reader verify the present batches from `offset` on once more. */
-  distrust(offset = this.baseOffset): void {
-    this.#verifiedRanges?.truncate(offset)
-    this.#trustedFrom = this.endOffset
-  }
-
-  #isTrusted(from: number, to: number): boolean {
-    return from >= this.#trustedFrom || this.#verified.covers(from, Math.min(to, this.#trustedFrom))
-  }
-
-  /** Whether a consumer may get these batches unread: they are trusted, and none is empty. */
-  isSendable(from: OffsetPosition, to: OffsetPosition): boolean {
-    return !this.#hasEmptyBatch && this.#isTrusted(from.offset, to.offset)
   }
 
   /** Checks an entry of the index against the file, on the event loop. @throws Faulted */

@@ -84,10 +84,8 @@ t.test('a joined batch covers no more offsets than its header can hold', async (
   t.strictSame(joined, [emptyBatch(11, end, 1)])
 })
 
-t.test('buffers without adjacent empty batches are passed on as they are, even damaged ones', async (t) => {
-  const damaged = recordAt(2)
-  damaged.writeInt32BE(-12, 8)
-  const runs = [Buffer.concat([recordAt(0), emptyBatch(1, 2, 1)]), damaged]
+t.test('buffers without adjacent empty batches are passed on as they are', async (t) => {
+  const runs = [Buffer.concat([recordAt(0), emptyBatch(1, 2, 1)]), recordAt(2)]
   const joined = joinEmptyBatches(runs)
   t.ok(joined.length === 2 && joined.every((run, at) => run === runs[at]))
 })

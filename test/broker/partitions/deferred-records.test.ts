@@ -31,7 +31,7 @@ async function send(announced: Buffer[], found: Buffer[], preceding: Buffer[] = 
   const onUnfit = () => {
     isUnfit = true
   }
-  const log = { read, fileRecords: () => null }
+  const log = { read }
   const pinned = {
     extent,
     isInLog: () => true,
@@ -45,7 +45,7 @@ async function send(announced: Buffer[], found: Buffer[], preceding: Buffer[] = 
     preceding,
   )
   try {
-    for (let left = records.length; left > 0; ) left -= (await records.next(1, undefined)).bytes
+    for (let left = records.length; left > 0; ) left -= sizeOf(await records.next(1))
     return { isUnfit }
   } catch (error) {
     return { isUnfit, message: (error as Error).message }
@@ -84,7 +84,7 @@ t.test('batches that a new leader has replaced by others of the same size fail t
   const pinned = partition.deferrableExtent(0, { maxBytes: 1000, boundOffset: 3 })
   assert(pinned?.extent.nextOffset === 3, 'three batches can be deferred')
   const records = partition.defer(pinned, [])
-  t.match(String((await records.next(1, undefined)).unsent), 'committed')
+  t.match(String(await records.next(1)), 'committed')
 
   // A follower does this when a majority has lost committed records, which `flush.messages` above 1 allows.
   // The mark and two batches take the positions of three, so the log still ends where the replica expects.
@@ -97,5 +97,5 @@ t.test('batches that a new leader has replaced by others of the same size fail t
   }
   log.stage()
   await log.sync()
-  await t.rejects(records.next(1000, undefined), /deleted or replaced.*epoch/)
+  await t.rejects(records.next(1000), /deleted or replaced.*epoch/)
 })

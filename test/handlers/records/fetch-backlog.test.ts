@@ -235,6 +235,21 @@ t.test('a batch that fails its checksum is not sent, and the next fetch gets all
   t.equal(aborted(node), 1)
 })
 
+t.test('nor is a batch that was damaged after the running broker wrote and served it', async (t) => {
+  for (const partition of [0, 2]) {
+    const { node, topicId } = await start(t)
+    t.strictSame(await fetchEnds(node), complete)
+    const at = 5.5 * valueBytes
+    node.disk.damage(`${node.directoryOf(topicId, partition)}/${'0'.repeat(20)}.log`, (bytes) =>
+      bytes.fill(0, at, at + 1),
+    )
+    const ends = await (await halfSent(node)).finish()
+    if (partition === 2) t.equal(ends, null, 'a deferred part aborts the response')
+    else t.ok(Number(ends?.[0]) <= 5, 'a part that is read at once ends before the batch')
+    t.equal((await fetchEnds(node, fetchFrom([5, 5, 5, 5])))[partition], 'KAFKA_STORAGE_ERROR')
+  }
+})
+
 t.test('a read error closes the connection once, and is then reported for its partition', async (t) => {
   const { node, topicId } = await start(t)
   const { finish } = await halfSent(node)

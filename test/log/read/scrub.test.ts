@@ -3,8 +3,7 @@
  */
 import t from 'tap'
 import { Faulted } from '../../../src/base/errors.ts'
-import { isSkipped } from '../../../src/broker/partitions/consumer-read.ts'
-import { Segment } from '../../../src/log/segment/segment.ts'
+import type { Segment } from '../../../src/log/segment/segment.ts'
 import { areBatchesInPlace } from '../../../src/replica/log-entries.ts'
 import { append, Bench, flush, readAll, scrubAll, segmentPath, startEpoch } from '../fixture.ts'
 
@@ -96,14 +95,13 @@ t.test('each byte of a batch that this process has written, by a read and by a l
   await log.close()
 })
 
-t.test('a relayed read is not verified until the damage is known', async (t) => {
+t.test('only a read for a follower leaves the checksum to its receiver', async (t) => {
   const { log, reports, flip, read } = await running()
   flip(300)
   t.equal((await read(2, true)).bytes, 155)
   await t.rejects(read(2), damage)
   t.equal(reports.length, 1)
-  await t.rejects(read(2, true), damage)
-  t.equal((await read(4, true)).bytes, 155, 'the next batch is served')
+  t.equal((await read(4)).bytes, 155, 'the next batch is served')
   await log.close()
 })
 
@@ -156,18 +154,17 @@ t.test(
 t.test('bytes that are wrong in only one read raise no alarm', async (t) => {
   const { log, reports, flip, read } = await running()
   flip(300)
-  const failures = t.capture(Segment.prototype, 'distrust', () => flip(300))
+  const { file } = log.closedSegments[0] as Segment
+  const readAsync = file.readAsync.bind(file)
+  file.readAsync = async (into, position) => {
+    const got = await readAsync(into, position)
+    file.readAsync = readAsync
+    flip(300)
+    return got
+  }
   t.equal((await read(2)).bytes, 155)
-  t.equal(failures.calls.length, 1)
+  t.equal(file.readAsync, readAsync, 'the first read from the disk was wrong')
   t.strictSame(reports, [])
-  await log.close()
-})
-
-t.test('a batch whose count is damaged to 0 is not skipped as empty', async (t) => {
-  const { log, read } = await running()
-  const found = await read(2)
-  found.batches[0]?.writeInt32BE(0, 57)
-  t.notOk(isSkipped(found, { boundOffset: log.end, maxBytes: 1, minOne: true }))
   await log.close()
 })
 

@@ -120,10 +120,8 @@ t.test('a corrupt batch that recovery has skipped is not served, and the scrubbe
   const { bench } = await filled()
   bench.kill()
   bench.disk.damage(segment, (bytes) => bytes.fill('!', bytes.indexOf('v600.'), bytes.indexOf('v600.') + 1))
-  bench.settings = { ...bench.settings, syncsEveryWrite: true }
   const log = await bench.open()
   const corrupt = { source: 'bytes', message: /checksum/ }
-  t.equal(log.fileRecords(0, { boundOffset: log.end, maxBytes: 1 << 20 }), null)
   await t.rejects(readAll(log, 600), corrupt)
   await t.rejects(async () => {
     await scrubAll(log)
