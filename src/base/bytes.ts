@@ -22,6 +22,8 @@ export const stringSizeMax = 0x7fff
 
 /** The longest ASCII text that is converted by a loop instead of native code. */
 export const asciiLoopMax = 64
+/** This much text counts as one entry, because it takes about as much heap as an element of a list. */
+const textBytesPerEntry = 400
 const nothing = Buffer.alloc(0)
 
 /**
@@ -32,9 +34,10 @@ const nothing = Buffer.alloc(0)
  * `bytes`, `records` and `take` return slices without a copy: each keeps the memory of the whole frame alive.
  */
 export class Reader {
-  /** The most list elements that this reader accepts, over all lists. Above it, `count` throws INVALID_REQUEST. */
+  /** The most `entries` that this reader accepts. Above it, reading a list or a string throws INVALID_REQUEST. */
   entriesMax = Infinity
-  #entries = 0
+  #elements = 0
+  #textBytes = 0
 
   /**
    * @param position of the first byte to read
@@ -208,6 +211,8 @@ export class Reader {
   private stringOf(size: number, field: string): string {
     if (size < 0 || size > stringSizeMax) this.fail(`a string of ${size} bytes in`, field)
     const at = this.skip(size, field)
+    this.#textBytes += size
+    if (this.entries > this.entriesMax) this.refuseEntries(`${this.#textBytes} bytes of text up to`, field)
     // As in Kafka, bytes that are not UTF-8 become U+FFFD. Each then takes three bytes when the string is
     // sent back.
     const text = this.buffer.toString('utf8', at, at + size)
@@ -226,18 +231,21 @@ export class Reader {
     if (count * elementSizeMin > this.end - this.position) {
       this.fail(`a count of ${count}, more than the frame can hold, in`, field)
     }
-    if (count > 0) this.#entries += count
-    if (this.#entries > this.entriesMax)
-      throw new Refused(
-        'INVALID_REQUEST',
-        `with ${count} in ${field}, the lists of the request have more than ${this.entriesMax} entries`,
-      )
+    if (count > 0) this.#elements += count
+    if (this.entries > this.entriesMax) this.refuseEntries(`${count} in`, field)
     return count
   }
 
-  /** The number of elements in all lists read so far. */
+  /** The number of elements in all lists read so far, and the equivalent of all text. */
   get entries(): number {
-    return this.#entries
+    return this.#elements + Math.floor(this.#textBytes / textBytesPerEntry)
+  }
+
+  private refuseEntries(what: string, field: string): never {
+    throw new Refused(
+      'INVALID_REQUEST',
+      `with ${what} ${field}, the request has more than ${this.entriesMax} entries`,
+    )
   }
 
   private failShort(size: number, field: string): never {

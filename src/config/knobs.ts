@@ -49,8 +49,6 @@ export const defaultKnobs = {
   fetchImmediateBytes: 1_048_576,
   /** A partition with fewer bytes to fetch is read before the response all the same. */
   fetchDeferredBytesMin: 16_384,
-  /** The number of fetches that may wait for records. Further ones get an empty response at once. */
-  fetchesParkedMax: 20_000,
   /** The longest wait of a fetch that has found no records at all, whatever it asks for. */
   emptyFetchWaitMsMax: Number.POSITIVE_INFINITY,
   /** Fetches that continue in one turn of the event loop after the records they waited for have come. */

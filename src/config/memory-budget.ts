@@ -30,7 +30,7 @@ export const memoryBudget = {
     'tiered downloads': { fraction: 1 / 16, isCache: true, holds: 'records from the object store, at most 128 MiB', whenFull: 'they are downloaded again when needed' },
     'tiered uploads': { fraction: 1 / 16, isCache: true, holds: 'three large objects of at most 64 MiB', whenFull: 'large uploads wait' },
   },
-  /** State that clients create. The rest of the heap is for requests, the garbage collector, and loading an image. */
+  /** State that clients create. The rest of the heap is for the garbage collector, and for loading an image. */
   heap: {
     partitions: { fraction: 1 / 5, setting: 'lograft.partitions.max', holds: 'the partitions of the cluster', whenFull: 'new partitions are rejected' },
     'producer states': { fraction: 1 / 8, holds: 'the last batches of idempotent producers', whenFull: 'idle producers expire early' },
@@ -46,6 +46,8 @@ export const memoryBudget = {
     schemas: { fraction: 1 / 24, holds: 'the schema registry', whenFull: 'additions get error 42205' },
     'fetch sessions': { fraction: 1 / 64, setting: 'lograft.fetch.session.partitions.max', holds: 'the partitions of fetch sessions', whenFull: 'consumers continue without sessions' },
     'share sessions': { fraction: 1 / 64, holds: 'the partitions of share sessions', whenFull: 'additions get SHARE_SESSION_LIMIT_REACHED' },
+    'decoded requests': { fraction: 1 / 12, holds: 'the lists and text of requests in progress', whenFull: 'wide requests wait' },
+    'waiting fetches': { fraction: 1 / 24, holds: 'the partitions of fetches that wait for records', whenFull: 'wide fetches get new records up to five seconds late' },
     // These are mostly in buffers, outside the heap itself.
     'waiting records': { fraction: 1 / 16, holds: 'jobs that are delayed or back off', whenFull: 'later jobs of their partition wait' },
   },

@@ -27,19 +27,12 @@ export interface ApiHandler {
    */
   readonly releasesFrame: boolean
   /**
-   * Builds the error response for a request that is too large to decode (`entriesMaxOf`). If unset, the connection is
+   * Builds the error response for a request that is too large to decode (`entryLimitsOf`). If unset, the connection is
    * closed instead.
    */
   readonly refuse?: ((error: ErrorFields) => unknown) | undefined
   handle(request: never, context: RequestContext): unknown
 }
-
-/**
- * Returns the limit on the total number of list entries in a request. An entry can be a single byte on the
- * wire, yet cost an object and often a row of the response. The limit grows with the cluster, so that a
- * request can name all partitions.
- */
-export const entriesMaxOf = (partitions: number): number => Math.max(1_000_000, 10 * partitions)
 
 /**
  * Declares the handler of an API. `handle` gets what `access` allows, and returns the response, a promise of it,

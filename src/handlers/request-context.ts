@@ -42,6 +42,13 @@ export interface RequestContext {
   /** Returns null unless the memory for responses is short. */
   readonly memoryShortage?: (() => MemoryShortage | null) | undefined
   /**
+   * Whether a fetch may wait with its partitions in memory. If not, it must respond now, and call `delayResponse` if it
+   * has no records, or its client would ask again at once.
+   */
+  readonly admitWait: () => boolean
+  /** Holds the encoded response back for at most this long. */
+  readonly delayResponse: (maxWaitMs: number) => void
+  /**
    * Transfers the caller's references to these buffers to the response, which contains them. They are
    * released when it has been sent (base/buffer-pool.ts).
    */

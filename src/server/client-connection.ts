@@ -21,6 +21,7 @@ import { type MemoryShortage, unknownSoftware } from '../handlers/request-contex
 import type { LoopBudget } from '../io/loop-budget.ts'
 import type { Connection } from '../io/world.ts'
 import type { SaslListener } from '../security/authentication/sasl-listener.ts'
+import type { WaitingRequest } from './decoded-requests.ts'
 import type { Caller, Dispatch, EncodedResponse, Route } from './dispatch.ts'
 import { IncomingRequest } from './incoming-request.ts'
 import type { Limits } from './limits.ts'
@@ -61,6 +62,13 @@ type ConnectionState =
   | { readonly kind: 'ended'; readonly sinceMs: number }
   | { readonly kind: 'closed' }
 
+interface NextRequest {
+  readonly frame: Buffer
+  readonly route: Route
+  /** Counted only while the heap for requests is short. */
+  entries?: number
+}
+
 /** Bytes that a client may send after the end of its connection, before the connection is destroyed. */
 const discardedBytesMax = 1024 * 1024
 /** Responses up to this size are written even when the turn's budget is spent: writing costs less than waiting. */
@@ -69,7 +77,7 @@ const prefixBytes = 4
 /** A connection whose requests are smaller than this is read even while request memory is full. */
 const smallRequestBytes = 16 * 1024
 
-export class ClientConnection implements Caller, ProducerConnection, WaitingReader {
+export class ClientConnection implements Caller, ProducerConnection, WaitingReader, WaitingRequest {
   readonly id: string
   /** The listener that has accepted the connection; undefined for a connection of the gateway. */
   readonly acceptedBy: Listener | undefined
@@ -90,7 +98,7 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
   readonly #pipeline: RequestPipeline
   readonly #share: TurnShare
   /** The next request, when it is decoded but not allowed to start yet. */
-  #nextRequest: { readonly frame: Buffer; readonly route: Route } | null = null
+  #nextRequest: NextRequest | null = null
   #isSending = false
   #isReading = true
   /** The bytes that this connection has charged to `#memory`. */
@@ -211,6 +219,10 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
     this.#updateReading()
   }
 
+  startAgain(): void {
+    this.#startRequests()
+  }
+
   /** Closes the connection when one of its timeouts has passed. Called at regular intervals. */
   check(nowMs: number): void {
     if (this.#enforceSessionLimits(nowMs)) return
@@ -281,7 +293,7 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
         this.#nextRequest = next
         if (next === null) break
         this.isPipelining ||= this.#pipeline.overlaps(next.route)
-        if (!this.#pipeline.mayStart(next.route) || !this.#share.tryStart()) break
+        if (!this.#pipeline.mayStart(next.route) || !this.#hasHeapFor(next) || !this.#share.tryStart()) break
         this.#nextRequest = null
         this.#start(next.frame, next.route)
       }
@@ -291,9 +303,20 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
     this.#updateReading()
   }
 
-  #decodeNext(): { frame: Buffer; route: Route } | null {
+  #decodeNext(): NextRequest | null {
     const frame = this.#incoming.next()
     return frame === null ? null : { frame, route: this.#dispatch.route(frame) }
+  }
+
+  /** Whether the request may be decoded now. If not, the connection waits in line and is notified. */
+  #hasHeapFor(next: NextRequest): boolean {
+    const { dispatch } = this.#listener
+    // An entry takes at least one byte. Requests before authentication have no lists.
+    if (dispatch.decoded.admits(next.frame.length) || this.#session?.isReady === false) return true
+    next.entries ??= dispatch.entriesOf(next.frame, next.route)
+    if (dispatch.decoded.admits(next.entries)) return true
+    dispatch.decoded.join(this, next.entries)
+    return false
   }
 
   /**
@@ -482,6 +505,7 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
     this.#share.close()
     this.throttle.close()
     this.#session?.close()
+    this.#listener.dispatch.decoded.leave(this)
     this.#memory.leave(this)
     this.#memory.release(this.#requestBytes - this.#heldBytes)
     this.#requestBytes = 0

@@ -6,19 +6,21 @@
  * out what is served: a request of any version gets a response of version 0 (KIP-511).
  */
 
-import { Reader } from '../base/bytes.ts'
+import { Malformed, Reader, sizeOf } from '../base/bytes.ts'
 import { Refused } from '../base/errors.ts'
 import type { RequestOrigin } from '../base/request-origin.ts'
 import { Writer } from '../base/writer.ts'
 import type { Broker } from '../broker/broker.ts'
+import { type EntryLimits, entryLimitsOf } from '../config/request-entries.ts'
 import { unsupportedApiVersions } from '../handlers/cluster/api-versions.ts'
-import { type ApiHandler, entriesMaxOf, noResponse, type RequestContext } from '../handlers/handler.ts'
+import { type ApiHandler, noResponse, type RequestContext } from '../handlers/handler.ts'
 import type { RequestQuota } from '../handlers/request-context.ts'
 import { errorFields } from '../handlers/request-parts.ts'
 import type { ResponsePart } from '../io/deferred-bytes.ts'
 import { ApiVersions } from '../protocol/apis/api-versions.ts'
 import { decodeRequestHeader, encodeResponseHeader, peekApi } from '../protocol/header.ts'
 import type { AnyApi } from '../protocol/notation.ts'
+import { DecodedRequests } from './decoded-requests.ts'
 import type { Throttle } from './quotas/throttle.ts'
 
 /** The client that a request came from. */
@@ -53,12 +55,18 @@ const noQuota: RequestQuota = {
 }
 
 export class Dispatch {
+  readonly decoded: DecodedRequests
   readonly #broker: Broker
   readonly #byKey: ReadonlyMap<number, ApiHandler>
 
   constructor(broker: Broker, handlers: readonly ApiHandler[]) {
     this.#broker = broker
     this.#byKey = new Map(handlers.map((handler) => [handler.api.key, handler]))
+    this.decoded = new DecodedRequests(broker.world.clock, () => this.#limits)
+  }
+
+  get #limits(): EntryLimits {
+    return entryLimitsOf(this.#broker.settings, this.#broker.image.topics.partitions)
   }
 
   /** @throws Malformed; Refused UNSUPPORTED_VERSION with what was requested and what is served */
@@ -76,6 +84,26 @@ export class Dispatch {
     return { handler, version: apiVersion }
   }
 
+  /** Counts the entries of a request without keeping them. One that `run` will reject has none. */
+  entriesOf(frame: Buffer, { handler: { api }, version }: Route): number {
+    if (!isServed(api, version)) return 0
+    const reader = this.#readerOf(frame)
+    try {
+      decodeRequestHeader(reader, api.requestHeaderVersion(version))
+      api.decodeRequest(reader, version)
+      return reader.entries
+    } catch (error) {
+      if (error instanceof Refused || error instanceof Malformed) return 0
+      throw error
+    }
+  }
+
+  #readerOf(frame: Buffer): Reader {
+    const reader = new Reader(frame)
+    reader.entriesMax = this.#limits.request
+    return reader
+  }
+
   /**
    * Decodes and handles a request. Everything that depends on the order of requests is done before this returns.
    * @throws Malformed, Refused INVALID_REQUEST, and what the handler throws
@@ -86,8 +114,7 @@ export class Dispatch {
     caller: Caller,
   ): EncodedResponse | Promise<EncodedResponse> {
     const { api } = handler
-    const reader = new Reader(frame)
-    reader.entriesMax = entriesMaxOf(this.#broker.image.topics.partitions)
+    const reader = this.#readerOf(frame)
     if (!isServed(api, version))
       return encode(ApiVersions, 0, correlationIdOf(reader), unsupportedApiVersions(), [])
     const header = decodeRequestHeader(reader, api.requestHeaderVersion(version))
@@ -106,7 +133,10 @@ export class Dispatch {
       if (!(error instanceof Refused) || handler.refuse === undefined) throw error
       return encode(api, version, header.correlationId, handler.refuse(errorFields(error)), [])
     }
+    const { decoded } = this
+    const charge = decoded.charge(reader.entries)
     const references: Buffer[] = []
+    let delayMs = 0
     const context: RequestContext = {
       broker,
       version,
@@ -122,14 +152,46 @@ export class Dispatch {
       quota: meter ?? noQuota,
       reserve: caller.reserve,
       memoryShortage: caller.memoryShortage,
+      admitWait: () => decoded.moveToWaiting(charge),
+      delayResponse: (maxWaitMs) => {
+        delayMs = maxWaitMs
+      },
       transfer: (buffers) => void references.push(...buffers),
     }
-    // The request has the type that the handler expects, since both belong to the same API.
-    const response = handler.handle(request as never, context)
-    meter?.handled()
     const toBytes = (settled: unknown) => encode(api, version, header.correlationId, settled, references)
-    const respond = meter === undefined ? toBytes : (settled: unknown) => meter.respond(settled, toBytes)
-    return response instanceof Promise ? response.then(respond) : respond(response)
+    // No closure refers to the request or its context, so only bytes remain while a response is delayed.
+    const respond = (settled: unknown): EncodedResponse | Promise<EncodedResponse> => {
+      decoded.release(charge)
+      const encoded = meter === undefined ? toBytes(settled) : meter.respond(settled, toBytes)
+      return delayMs > 0 ? this.#delay(encoded, charge.entries, delayMs, caller) : encoded
+    }
+    const fail = (error: unknown): never => {
+      decoded.release(charge)
+      throw error
+    }
+    let response: unknown
+    try {
+      // The request has the type that the handler expects, since both belong to the same API.
+      response = handler.handle(request as never, context)
+    } catch (error) {
+      fail(error)
+    }
+    meter?.handled()
+    return response instanceof Promise ? response.then(respond, fail) : respond(response)
+  }
+
+  /** The purgatory ends the delay early when the connection closes or the broker stops. */
+  async #delay(
+    response: EncodedResponse,
+    entries: number,
+    maxWaitMs: number,
+    { id: connection, reserve }: Caller,
+  ): Promise<EncodedResponse> {
+    reserve(sizeOf(response?.buffers ?? []))
+    await this.decoded.delay(entries, maxWaitMs, (ms) =>
+      this.#broker.purgatory.park({ connection, maxWaitMs: ms }),
+    )
+    return response
   }
 }
 

@@ -19,6 +19,7 @@
  * | a connection, in one turn | connectionTurnRequestsMax, ~BytesMax      | it continues in the next turn  |
  * | a turn of the event loop  | turnMsMax, 4 MiB                          | requests wait for the next     |
  * | all requests in progress  | lograft.requests.bytes.max                | see request-memory.ts          |
+ * | their lists and text      | shares of the heap                        | see decoded-requests.ts        |
  * | responses to one client   | connectionOutboundBytesMax + one response | its requests wait              |
  * | all responses             | lograft.responses.bytes.max               | see response-memory.ts         |
  * | reads of deferred records | 1 cached, 2 from disk, 1 for slow clients | connections wait in line       |
@@ -195,9 +196,10 @@ export class Server {
     }
   }
 
-  get memoryUses(): Pick<MemoryUses, 'requests' | 'responses'> {
-    const { requestMemory, responseMemory, limits } = this.#context
+  get memoryUses(): Pick<MemoryUses, 'requests' | 'responses' | 'decoded requests' | 'waiting fetches'> {
+    const { requestMemory, responseMemory, limits, dispatch } = this.#context
     return {
+      ...dispatch.decoded.memoryUses,
       requests: { bytes: requestMemory.used, bytesMax: limits.requestBytesMax },
       responses: { bytes: responseMemory.used, bytesMax: limits.responseBytesMax },
     }

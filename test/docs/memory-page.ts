@@ -6,6 +6,7 @@ import {
   memoryBudget,
   shareLabel,
 } from '../../src/config/memory-budget.ts'
+import { entryLimitsOf } from '../../src/config/request-entries.ts'
 import { settingsOf } from '../support/settings.ts'
 
 const MiB = 2 ** 20
@@ -28,7 +29,11 @@ export function memoryPage(): string {
   const bufferShare = (name: string) => settings.bufferShare(name as BufferShareName, 1024 * MiB)
   const heapShare = ({ fraction }: MemoryShare) => fraction * 512 * MiB
   const bufferBytes = Object.keys(memoryBudget.process).reduce((sum, name) => sum + bufferShare(name), 0)
-  const stateBytes = Object.values(memoryBudget.heap).reduce((sum, share) => sum + heapShare(share), 0)
+  const heapBytes = Object.values(memoryBudget.heap).reduce((sum, share) => sum + heapShare(share), 0)
+  const requestBytes =
+    heapShare(memoryBudget.heap['decoded requests']) + heapShare(memoryBudget.heap['waiting fetches'])
+  const stateBytes = heapBytes - requestBytes
+  assert(heapBytes < 472 * MiB, 'the shares leave 40 MiB of the heap for an idle broker')
   assert(bufferBytes + stateBytes < 944 * MiB, 'the shares leave 80 MiB for an idle broker')
   return `# Memory
 
@@ -55,8 +60,18 @@ ${table(memoryBudget.heap, (_, share) => heapShare(share))}
 ## The sum
 
 The buffers add up to ${Math.round(bufferBytes / MiB)} MiB and the state to ${Math.round(stateBytes / MiB)} MiB. Groups and transactions that are in use may
-[exceed their shares by half](operations.md#abandoned-state). The rest is for Node, garbage, connections, replication and the HTTP port.
+[exceed their shares by half](operations.md#abandoned-state). The rest is for requests in the heap (${Math.round(requestBytes / MiB)} MiB), Node, garbage, connections, replication and the HTTP port.
 A container also counts the kernel's socket buffers, so allow for them with thousands of slow clients.
+
+## Wide requests
+
+A request may have ${entryLimitsOf(settingsOf({ heapBytesMax: 512 * MiB }), 0).request.toLocaleString('en')} *entries*. Each element of a list is an entry, and so are 400 bytes of text; records do not count. The limit follows the heap
+up to a million, and is at least twelve times the partitions of the cluster. A larger request closes its connection, and the broker logs \`request.refused\`.
+
+A request waits if it would take more than a quarter of what is free in \`decoded_requests\`, unless that share is nearly empty. So narrow requests pass wide ones.
+
+A fetch that would take more than a quarter of what is free in \`waiting_fetches\` is not woken by new records. If it finds none, it gets an empty response
+after half a second, or up to five seconds if very many partitions wait like this, but within its own maximum wait. A fetch in a session counts only the partitions that it lists.
 
 ## Slow clients
 

@@ -134,7 +134,7 @@ export function startGroups(settings: Partial<GroupSettings> = {}, options: { pa
       ensure: () =>
         Promise.reject(new Refused('COORDINATOR_NOT_AVAILABLE', 'there are no transactions here')),
     },
-    settings: { get: () => 1500 },
+    settings: { get: () => 1500, heapShare: () => Infinity },
     leaders: { of: () => leader },
     partition: () => ({ replica: { fault: null, epoch: 7, leaderId: leader.leaderId } }),
     absence: () => ({ durationMs: Number.POSITIVE_INFINITY, isAnnounced: false }),

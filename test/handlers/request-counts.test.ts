@@ -16,7 +16,7 @@ const times = <T>(count: number, item: T): T[] => Array<T>(count).fill(item)
 t.test(
   'a share request with more records or partitions than a member can have changes nothing',
   async (t) => {
-    const queue = await startQueue(t)
+    const queue = await startQueue(t, { settings: { heapBytesMax: 2 ** 30 } })
     await queue.produce(1)
     const member = await queue.member('a')
     t.equal(await member.fetch({ wantsLeases: true }), '0-0#1')
@@ -29,10 +29,7 @@ t.test(
     const accept = { firstOffset: 0, lastOffset: 0, acknowledgeTypes: [1] }
     const cases = [
       [topicsOf({ claimed: times(50_001, 7) }), /50001 claimed leases in one partition/],
-      [
-        topicsOf({ claimed: times(1_000_001, 7) }),
-        /claimed, the lists of the request have more than 1000000/,
-      ],
+      [topicsOf({ claimed: times(112_000, 7) }), /claimed, the request has more than 111848/],
       [topicsOf({ acknowledgementBatches: times(25_001, accept) }, 2), /50002 acknowledgements/],
       [
         topicsOf({ acknowledgementBatches: [{ ...accept, acknowledgeTypes: times(50_001, 1) }] }),

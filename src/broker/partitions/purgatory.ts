@@ -1,6 +1,7 @@
 /**
  * Holds fetches until there is enough to read or they time out; Kafka calls this a purgatory too. Only fetches wait
- * here: a produce request waits for its quorum (`replica.onCommitted`), and a joining member for its group.
+ * here: a produce request waits for its quorum (`replica.onCommitted`), and a joining member for its group. A connection has
+ * at most one waiting fetch, and server/decoded-requests.ts bounds their partitions.
  *
  * Each fetch has its own timer instead of a slot in a timer wheel, because that is cheaper on Node: timers of the same
  * duration share a list, and setting and cancelling one costs 0.3 us.
@@ -23,7 +24,7 @@ export interface DelayedFetch {
 export class Purgatory {
   readonly #clock: Clock
   readonly #loopBudget: LoopBudget
-  readonly #limits: Pick<Knobs, 'fetchesParkedMax' | 'fetchesWokenMax'>
+  readonly #limits: Pick<Knobs, 'fetchesWokenMax'>
   /** The waiting fetches, by connection. */
   readonly #parked = new Map<string, Set<ParkedFetch>>()
   #size = 0
@@ -34,11 +35,7 @@ export class Purgatory {
   #turn = -1
   #woken = 0
 
-  constructor(
-    clock: Clock,
-    loopBudget: LoopBudget,
-    limits: Pick<Knobs, 'fetchesParkedMax' | 'fetchesWokenMax'>,
-  ) {
+  constructor(clock: Clock, loopBudget: LoopBudget, limits: Pick<Knobs, 'fetchesWokenMax'>) {
     this.#clock = clock
     this.#loopBudget = loopBudget
     this.#limits = limits
@@ -49,9 +46,9 @@ export class Purgatory {
     return this.#size
   }
 
-  /** Parks a fetch until it is due. Resolves with 'timeout' at once when the purgatory is full or closed. */
+  /** Parks a fetch until it is due. Resolves with 'timeout' at once when the purgatory is closed. */
   park(fetch: DelayedFetch): Promise<WakeReason> {
-    if (this.#isClosed || this.#size >= this.#limits.fetchesParkedMax) return Promise.resolve('timeout')
+    if (this.#isClosed) return Promise.resolve('timeout')
     return new Promise((resolve) => {
       const parked = new ParkedFetch(fetch, this, this.#clock, resolve)
       const others = this.#parked.get(fetch.connection)

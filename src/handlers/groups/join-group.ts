@@ -1,13 +1,14 @@
 /** JoinGroup: the response is sent when the members of the next generation have joined. */
 
 import { uuidOf } from '../../base/uuid.ts'
+import { entryLimitsOf } from '../../config/request-entries.ts'
 import type { JoinCommand, JoinReply } from '../../machines/groups/commands.ts'
 import { consumerProtocolType } from '../../machines/groups/group.ts'
 import type { Deferred } from '../../machines/groups/modern/commands.ts'
 import { JoinGroup } from '../../protocol/apis/join-group.ts'
 import { checkSubscriptions } from '../../protocol/consumer-protocol.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
-import { entriesMaxOf, handler, type RequestContext } from '../handler.ts'
+import { handler, type RequestContext } from '../handler.ts'
 import { joinGroupAccess } from './access.ts'
 import { askCoordinator, checkGroupId } from './group-coordinator.ts'
 
@@ -39,7 +40,7 @@ export const joinGroupHandler = handler(JoinGroup, joinGroupAccess, async (reque
       if (request.protocolType === consumerProtocolType)
         checkSubscriptions(
           request.protocols.map(({ metadata }) => metadata),
-          entriesMaxOf(broker.image.topics.partitions),
+          entryLimitsOf(broker.settings, broker.image.topics.partitions).request,
         )
       const command = commandOf(request, context)
       const reply = await broker.coordinators.targets.executeMember<Joined>(

@@ -127,8 +127,11 @@ async function serve(
   const minBytes = Math.min(request.minBytes, limit, session.bytesMax)
   const plan = new FetchPlan(request, context, session)
   try {
-    if (maxWaitMs > 0 && !plan.isDue(minBytes)) {
-      const emptyMs = Math.min(maxWaitMs, settings.knobs.emptyFetchWaitMsMax)
+    const emptyMs = Math.min(maxWaitMs, settings.knobs.emptyFetchWaitMsMax)
+    const wantsWait = maxWaitMs > 0 && !plan.isDue(minBytes)
+    if (wantsWait && !context.admitWait()) {
+      if (plan.availableBytes === 0) context.delayResponse(emptyMs)
+    } else if (wantsWait) {
       let isWanted = await plan.wait(emptyMs, minBytes)
       if (isWanted && emptyMs < maxWaitMs && plan.availableBytes > 0 && !plan.isDue(minBytes))
         isWanted = await plan.wait(maxWaitMs - emptyMs, minBytes)

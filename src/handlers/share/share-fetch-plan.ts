@@ -78,9 +78,14 @@ export class ShareFetchPlan {
           continue
         }
         isOver ||= waitMs() <= 0 || this.#isUrgent
-        const acquired = isOver || this.#hasMinBytes() ? await this.#acquire(confirm) : []
+        const mayWait = !isOver && this.#context.admitWait()
+        const acquired = !mayWait || this.#hasMinBytes() ? await this.#acquire(confirm) : []
         await Promise.all([confirm(), ...acquired.map((one) => this.#deliver(one, proven))])
         if (acquired.length > 0 || isOver || this.#isUrgent) return true
+        if (!mayWait) {
+          this.#context.delayResponse(waitMs())
+          return true
+        }
         const woken = await this.#wait(waitMs())
         if (woken === 'abandoned') return false
         // Check the permission again, since it may have been revoked during a long wait. The next request gets the

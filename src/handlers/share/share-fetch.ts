@@ -38,7 +38,7 @@ export const shareFetchHandler = handler(
 )
 
 async function shareFetch(request: Request, context: RequestContext): Promise<Response> {
-  const { shareGroups, purgatory, world } = context.broker
+  const { shareGroups, world } = context.broker
   const deadlineMs = world.clock.monotonic() + request.maxWaitMs
   const member = sessionKeyOf(request, context)
   const requested = requestedPartitions(request, context)
@@ -53,9 +53,9 @@ async function shareFetch(request: Request, context: RequestContext): Promise<Re
         ? shareGroups.openSession(member, context.connection)
         : shareGroups.session(member)
   } catch (error) {
-    // Delay this error as if the request had waited for records, as Kafka does, because clients retry at once.
-    if (error instanceof Refused && error.code === 'SHARE_SESSION_LIMIT_REACHED' && request.maxWaitMs > 0)
-      await purgatory.park({ connection: context.connection, maxWaitMs: request.maxWaitMs })
+    // Delay this error, as Kafka does, because clients retry at once.
+    if (error instanceof Refused && error.code === 'SHARE_SESSION_LIMIT_REACHED')
+      context.delayResponse(request.maxWaitMs)
     throw error
   }
   const isLast = epoch === shareSessionEpoch.close

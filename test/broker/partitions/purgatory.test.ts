@@ -19,11 +19,10 @@ class FakePartition {
   }
 }
 
-function begin(limits: { parked?: number; woken?: number } = {}) {
+function begin(limits: { woken?: number } = {}) {
   const clock = new VirtualClock()
   const partitions = [new FakePartition(), new FakePartition()] as const
   const purgatory = new Purgatory(clock, new LoopBudget(clock, 5), {
-    fetchesParkedMax: limits.parked ?? 100,
     fetchesWokenMax: limits.woken ?? 100,
   })
   const woken: string[] = []
@@ -71,12 +70,11 @@ t.test('a bounded number of fetches wakes in one turn, and the others follow in 
   t.same(woken, ['a due', 'b due', 'c due', 'd due', 'e due'])
 })
 
-t.test('a full or closed purgatory does not let fetches wait', async (t) => {
-  const { purgatory, woken, park } = begin({ parked: 1 })
+t.test('a closed purgatory does not let fetches wait', async (t) => {
+  const { purgatory, woken, park } = begin()
   const first = park('a')
-  t.equal(await park('b'), 'timeout')
   purgatory.close()
   t.equal(await first, 'timeout')
   t.equal(await park('c'), 'timeout')
-  t.same(woken, ['b timeout', 'a timeout', 'c timeout'])
+  t.same(woken, ['a timeout', 'c timeout'])
 })

@@ -237,17 +237,6 @@ t.test('a waiting fetch gets an error as soon as it cannot succeed any more', as
   t.ok(await ask(Fetch, 12, request([{}], { maxWaitMs: 60_000 })), 'nobody waits any more')
 })
 
-t.test('the number of waiting fetches is bounded', async (t) => {
-  const { ask, broker } = startHandlers({ settings: { fetchesParkedMax: '2' } })
-  const waiting = [1, 2, 3].map((id) => watch(ask(Fetch, 12, request([{}]), { connection: String(id) })))
-  await turns()
-  t.same(
-    waiting.map(({ isSettled }) => isSettled),
-    [false, false, true],
-  )
-  t.equal(broker.purgatory.size, 2)
-})
-
 t.test('an error of one partition ends the wait, and the others are returned as well', async (t) => {
   const fixture = startHandlers()
   const { ask, replicas } = fixture

@@ -1,0 +1,115 @@
+/**
+ * Bounds the heap of all requests in progress, in entries (config/request-entries.ts). A request that does not fit stays
+ * undecoded until others complete. A fetch that waits has a budget of its own, because it may wait for minutes.
+ *
+ * Both budgets admit a request only if it leaves most of what is free. So a client with wide requests exhausts them
+ * only for requests as wide as its own.
+ */
+import type { MemoryUses } from '../config/memory-budget.ts'
+import { type EntryLimits, entryBytes } from '../config/request-entries.ts'
+import type { Clock } from '../io/world.ts'
+
+/** A request this small takes less heap than its connection, so it is always admitted. */
+const negligibleEntries = 8
+/** The default wait of Java's and librdkafka's consumers, which therefore send no more requests when they are delayed. */
+const delayMsMin = 500
+const delayMsMax = 5000
+/** The delay grows with the load, so that the broker decodes about this many entries of idle fetches in a millisecond. */
+const delayedEntriesPerMs = 100
+
+const fits = (entries: number, free: number): boolean => entries <= Math.max(negligibleEntries, free / 4)
+
+/** The entries of one request, and the budget that they are charged to. */
+export interface Charge {
+  readonly entries: number
+  budget: 'decoded' | 'waiting'
+}
+
+export interface WaitingRequest {
+  /** Entries have become free: the connection is to try its next request again. */
+  startAgain(): void
+}
+
+export class DecodedRequests {
+  readonly #clock: Pick<Clock, 'soon'>
+  readonly #limits: () => EntryLimits
+  readonly #used = { decoded: 0, waiting: 0 }
+  /** The entries of the fetches whose responses are being delayed. */
+  #delayedEntries = 0
+  /** The requests that do not fit, with their entries, in order of arrival. */
+  readonly #line = new Map<WaitingRequest, number>()
+  #isNotifying = false
+
+  constructor(clock: Pick<Clock, 'soon'>, limits: () => EntryLimits) {
+    this.#clock = clock
+    this.#limits = limits
+  }
+
+  get memoryUses(): Pick<MemoryUses, 'decoded requests' | 'waiting fetches'> {
+    const limits = this.#limits()
+    const useOf = (budget: Charge['budget']) => ({
+      bytes: this.#used[budget] * entryBytes,
+      bytesMax: limits[budget] * entryBytes,
+    })
+    return { 'decoded requests': useOf('decoded'), 'waiting fetches': useOf('waiting') }
+  }
+
+  /** Whether a request of this many entries may start. Below a quarter of the budget, even the largest may. */
+  admits(entries: number): boolean {
+    const { decoded } = this.#limits()
+    return this.#used.decoded < decoded / 4 || fits(entries, decoded - this.#used.decoded)
+  }
+
+  /** Notifies the connection once its request is admitted. */
+  join(request: WaitingRequest, entries: number): void {
+    this.#line.set(request, entries)
+  }
+
+  leave(request: WaitingRequest): void {
+    this.#line.delete(request)
+  }
+
+  charge(entries: number): Charge {
+    this.#used.decoded += entries
+    return { entries, budget: 'decoded' }
+  }
+
+  release({ entries, budget }: Charge): void {
+    this.#used[budget] -= entries
+    if (budget === 'decoded') this.#notifySoon()
+  }
+
+  /** Moves a charge to the budget of waiting fetches. Returns false if it does not fit there. */
+  moveToWaiting(charge: Charge): boolean {
+    if (charge.budget === 'waiting') return true
+    if (!fits(charge.entries, this.#limits().waiting - this.#used.waiting)) return false
+    this.release(charge)
+    charge.budget = 'waiting'
+    this.#used.waiting += charge.entries
+    return true
+  }
+
+  /** Calls `wait` with the time for which the empty response to a fetch of this many entries is to be held back. */
+  async delay<T>(entries: number, maxWaitMs: number, wait: (ms: number) => Promise<T>): Promise<T> {
+    this.#delayedEntries += entries
+    const loadMs = Math.max(delayMsMin, Math.ceil(this.#delayedEntries / delayedEntriesPerMs))
+    try {
+      return await wait(Math.min(maxWaitMs, loadMs, delayMsMax))
+    } finally {
+      this.#delayedEntries -= entries
+    }
+  }
+
+  /** Visits the line once in a turn, however many requests have completed. */
+  #notifySoon(): void {
+    if (this.#line.size === 0 || this.#isNotifying) return
+    this.#isNotifying = true
+    this.#clock.soon(() => {
+      this.#isNotifying = false
+      for (const [request, entries] of [...this.#line]) {
+        if (!this.admits(entries) || !this.#line.delete(request)) continue
+        request.startAgain()
+      }
+    })
+  }
+}
