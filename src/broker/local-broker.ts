@@ -21,6 +21,7 @@ import { FilePool } from '../log/files/file-pool.ts'
 import { WalFiles, type WalFilesOptions } from '../log/wal/wal-files.ts'
 import { type ClusterState, emptyClusterState } from '../machines/cluster/state.ts'
 import type { PeerNetwork } from '../peers/peer-network.ts'
+import { reportCalls } from '../protocol/peer/report-calls.ts'
 import type { RemoteTier } from '../remote/remote-tier.ts'
 import { ReplicaHost } from '../replica/replica-host.ts'
 import type { TlsContexts } from '../security/tls/tls-contexts.ts'
@@ -53,6 +54,7 @@ import type { Finalization } from './features/finalization.ts'
 import { FetchSessions } from './fetch/fetch-sessions.ts'
 import { reportUnknownSelector } from './fetch/replica-selector.ts'
 import { Coordinators } from './groups/coordinators.ts'
+import { GroupEviction } from './groups/group-eviction.ts'
 import { GroupsTopic } from './groups/groups-topic.ts'
 import { OffsetsAhead } from './groups/offsets-ahead.ts'
 import { HealthChecks, type HealthChecksOptions } from './health/health-checks.ts'
@@ -76,6 +78,7 @@ import type { Traffic } from './partitions/traffic.ts'
 import type { ValidationThread } from './partitions/validation-threads.ts'
 import { type BrokerLogMemory, LocalReplicas } from './replicas/local-replicas.ts'
 import { patchMetadataLog } from './replicas/metadata-patches.ts'
+import { gather } from './reports/gather.ts'
 import { Retention } from './retention/retention.ts'
 import { ClusterAuthorizer } from './security/cluster-authorizer.ts'
 import { DeletedJobs } from './share/deleted-jobs.ts'
@@ -163,6 +166,7 @@ export class LocalBroker implements Broker {
   readonly validator: BatchValidator
   readonly producerIds: ProducerIds
   readonly coordinators: Coordinators
+  readonly groupEviction: GroupEviction
   readonly shareGroups: ShareGroups
   readonly subscriptions: Subscriptions
   readonly #queueHolds: QueueHolds
@@ -397,7 +401,12 @@ export class LocalBroker implements Broker {
     // Consumer groups and share groups.
     const offsetsAhead = new OffsetsAhead({ clock, image, partitions, calls, onEvent })
     this.#offsetsAhead = offsetsAhead
-    const groups = new GroupsTopic({ offsetsAhead, clock, settings, image, commands, space, onEvent })
+    const eviction = new GroupEviction({
+      clock, settings, image, commands, onEvent, leading: () => this.coordinators.all(),
+      reportTopics: (topicIds) => gather(this, reportCalls.topics, { topicIds }, ({ topics }) => topics),
+    })
+    this.groupEviction = eviction
+    const groups = new GroupsTopic({ offsetsAhead, eviction, clock, settings, image, commands, space, onEvent })
     const coordinators = new Coordinators({ groups, controller, image, commands, partitions })
     reconciler.runMachines(groupsTopicName, groups)
     this.#groups = groups
@@ -686,6 +695,7 @@ export class LocalBroker implements Broker {
       const clockReadings = this.agreedClock.stop()
       this.#usedEpochs.close()
       this.#offsetsAhead.close()
+      this.groupEviction.close()
       const interrupted = this.#interrupted.stop()
       const tiering = (this.remoteTier ?? this.#withoutStore).close()
       await this.releaseWaiting()

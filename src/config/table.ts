@@ -197,7 +197,7 @@ export const table = {
   ),
   'offsets.retention.minutes': int(
     10_080,
-    'How long the offsets of a group without members are kept, in minutes. In a group with members, the offsets of topics without a subscriber expire this long after their commit. An empty group without offsets is deleted. Share groups never expire.',
+    'If set, the offsets of a group without members expire after this many minutes, and so do those of topics to which a group no longer subscribes. Otherwise offsets stay at least this long, and then until their memory is needed. Pinned groups, share groups and replay marks never expire.',
     { min: 1 },
   ),
   'offsets.retention.check.interval.ms': long(

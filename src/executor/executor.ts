@@ -24,6 +24,7 @@ import type { MemoryUse } from '../config/memory-budget.ts'
 import { WaitList } from '../io/waiting.ts'
 import type { Clock } from '../io/world.ts'
 import { type EncodedChange, encodeDecision } from '../machines/encoded-decision.ts'
+import type { Growth } from '../machines/footprint.ts'
 import type { Machine, Now, Token } from '../machines/machine.ts'
 import { Diverged } from '../replica/diverged.ts'
 import type { Replica } from '../replica/replica.ts'
@@ -71,6 +72,8 @@ export interface ExecutorOptions<
   readonly follower?: StateFollower<State, Change>
   /** Called when this member leads and begins to decide commands. */
   readonly onServing?: () => void
+  /** Called within each decision that would add to the state, before the limits admit or refuse it. */
+  readonly onGrowth?: (growth: Growth) => void
   /** Called when the executor stops for good: the disk failed, or the state cannot be built from image and log. */
   readonly onFailed?: (cause: unknown) => void
   readonly onEvent: (event: BrokerEvent) => void
@@ -318,6 +321,7 @@ export class Executor<
     const state = this.#state.value
     const growth = footprint?.growth(state, command, changes) ?? null
     if (footprint === undefined || growth === null) return
+    this.#options.onGrowth?.(growth)
     const refused = this.#limits.admit(growth, monotonicMs, () => footprint.measure(state, growth.kind))
     if (refused === null) return
     if (monotonicMs - this.#limitReportedMs >= limitEventIntervalMs) {

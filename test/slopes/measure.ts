@@ -55,6 +55,7 @@ export async function* measure(plan: Plan, directory: string): AsyncGenerator<Re
     dataDir: join(directory, 'data'),
     emptyFetchWaitMs: Infinity,
     settings: {
+      'offsets.retention.minutes': 10_080,
       'lograft.election.timeout.ms': 1_500,
       'lograft.heartbeat.ms': 150,
       'lograft.preallocate.bytes.max': 0,

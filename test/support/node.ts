@@ -107,6 +107,15 @@ export class Node {
     this.mount = this.disk.mount()
   }
 
+  /** Lets much time pass cheaply: the process stands still, and then each overdue timer fires once. */
+  async stall(ms: number): Promise<void> {
+    this.#machine.pause()
+    await this.clock.advance(ms)
+    this.#machine.resume()
+    await this.clock.advance(10_000)
+    this.#client = null
+  }
+
   losePower(): void {
     this.kill()
     this.#machine.losePower()

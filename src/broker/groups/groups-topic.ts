@@ -12,6 +12,7 @@ import { listItems } from '../../config/values.ts'
 import type { EventLimiter } from '../../io/event-limiter.ts'
 import { withTimeout } from '../../io/waiting.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
+import type { Growth } from '../../machines/footprint.ts'
 import type { GroupVolatile } from '../../machines/groups/apply.ts'
 import type { GroupChange } from '../../machines/groups/changes.ts'
 import type { GroupCommand, GroupReplies, TopicIdentity } from '../../machines/groups/commands.ts'
@@ -23,11 +24,15 @@ import { limitEvents } from '../partitions/limit-events.ts'
 import { MachineTopic, type MachineTopicOptions } from '../partitions/machine-topic.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { type ClusterMetadata, forgetDeletedTopics } from './deleted-topics.ts'
+import type { GroupEviction } from './group-eviction.ts'
 import type { GroupExecutor } from './group-executor.ts'
 import type { OffsetsAhead } from './offsets-ahead.ts'
 
 export type GroupsTopicOptions = MachineTopicOptions &
-  ClusterMetadata & { readonly offsetsAhead: Pick<OffsetsAhead, 'check'> }
+  ClusterMetadata & {
+    readonly offsetsAhead: Pick<OffsetsAhead, 'check'>
+    readonly eviction: Pick<GroupEviction, 'start' | 'noteGrowth'>
+  }
 
 /**
  * How long a topic deletion or a shutdown waits for the coordinators. The wait is bounded because they commit nothing
@@ -44,7 +49,7 @@ export class GroupsTopic extends MachineTopic<
 > {
   readonly #options: GroupsTopicOptions
   readonly #events: EventLimiter<BrokerEvent>
-  #groupsMax = Number.POSITIVE_INFINITY
+  #settings = groupSettingDefaults
   /** The executors that already have a listener for the limit on groups. */
   readonly #followed = new WeakSet<GroupExecutor>()
 
@@ -56,11 +61,17 @@ export class GroupsTopic extends MachineTopic<
 
   protected override createMachine(partitions: number): GroupsMachine {
     const settings = groupSettings(this.#options.settings, partitions)
-    this.#groupsMax = settings.groupsMax
+    this.#settings = settings
     const { image } = this.#options
     return groupsMachine(settings, {
       topics: image.topics,
       hasSpace: () => this.#options.space.allowance('registration') > 0,
+      pinnedGroups: () =>
+        new Set(
+          [...image.topics.all()].flatMap(({ configs }) =>
+            listItems(configs.get('lograft.snapshot.pin.groups') ?? ''),
+          ),
+        ),
       timingOf: (groupId, type) =>
         groupConfigOf(this.#options.settings, image.groupConfigs.get(groupId))[type],
     })
@@ -84,10 +95,11 @@ export class GroupsTopic extends MachineTopic<
   /** Removes the offsets of deleted topics, in case the previous coordinator failed just as a topic was deleted. */
   protected override serves(executor: GroupExecutor, partition: Partition): void {
     this.#options.offsetsAhead.check(executor, partition)
+    if (this.#settings.offsetsRetentionMs === null) this.#options.eviction.start()
     if (!this.#followed.has(executor)) {
       this.#followed.add(executor)
       executor.onApplied((_, { groups }) => {
-        if (executor.isReady && groups.size >= this.#groupsMax) this.#reportLimit(partition.name)
+        if (executor.isReady && groups.size >= this.#settings.groupsMax) this.#reportLimit(partition.name)
       })
     }
     void this.#reportKept(() =>
@@ -95,13 +107,20 @@ export class GroupsTopic extends MachineTopic<
     )
   }
 
+  protected override grows(executor: GroupExecutor, { bytes, isRequired }: Growth): void {
+    const { offsetsRetentionMs, offsetsBytesMax, groupsMax } = this.#settings
+    if (offsetsRetentionMs !== null || isRequired === true || bytes <= 0) return
+    // Any growth may be a new group.
+    this.#options.eviction.noteGrowth(executor, Math.max(bytes / offsetsBytesMax, 1 / groupsMax))
+  }
+
   #reportLimit(partition: string): void {
     this.#events.reportLimited(partition, {
       level: 'warn',
       event: 'groups.limit',
       message:
-        `${partition} holds ${this.#groupsMax} groups, its share of lograft.groups.max. New groups there are ` +
-        'rejected with POLICY_VIOLATION. Raise the limit, delete unused groups, or lower offsets.retention.minutes',
+        `${partition} holds ${this.#settings.groupsMax} groups, its share of lograft.groups.max. New groups there are ` +
+        'rejected with POLICY_VIOLATION. Raise the limit, delete unused groups, or set a short offsets.retention.minutes',
       partition,
     })
   }
@@ -135,6 +154,7 @@ export class GroupsTopic extends MachineTopic<
 }
 
 function groupSettings(settings: Settings, partitions: number): GroupSettings {
+  const hasRetention = settings.describe('offsets.retention.minutes').source !== 'default'
   return {
     ...groupSettingDefaults,
     groupInitialRebalanceDelayMs: settings.get('group.initial.rebalance.delay.ms'),
@@ -146,7 +166,8 @@ function groupSettings(settings: Settings, partitions: number): GroupSettings {
     consumerAssignors: listItems(settings.get('group.consumer.assignors')),
     migrationPolicy: settings.get('group.consumer.migration.policy').toLowerCase(),
     groupsMax: Math.ceil(settings.get('lograft.groups.max') / partitions),
-    offsetsRetentionMs: settings.get('offsets.retention.minutes') * 60_000,
+    offsetsRetentionMs: hasRetention ? settings.get('offsets.retention.minutes') * 60_000 : null,
+    offsetsBytesMax: settings.heapShare('committed offsets') / partitions,
     offsetsRetentionCheckIntervalMs: settings.get('offsets.retention.check.interval.ms'),
     offsetMetadataMaxBytes: settings.get('offset.metadata.max.bytes'),
   }

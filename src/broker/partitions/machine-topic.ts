@@ -8,6 +8,7 @@ import type { Settings } from '../../config/settings.ts'
 import { Executor } from '../../executor/executor.ts'
 import type { Clock } from '../../io/world.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
+import type { Growth } from '../../machines/footprint.ts'
 import type { Machine } from '../../machines/machine.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
 import { executorSettings } from './component-settings.ts'
@@ -52,6 +53,9 @@ export abstract class MachineTopic<
     executor: Executor<State, Command, Change, Volatile, Replies>,
     partition: Partition,
   ): void
+
+  /** Called within each decision that would add to an executor's state. */
+  protected grows?(executor: Executor<State, Command, Change, Volatile, Replies>, growth: Growth): void
 
   /**
    * Starts the machine of a partition. Resolves when it serves, if it leads. A machine whose state cannot be read is
@@ -116,6 +120,10 @@ export abstract class MachineTopic<
         onServing: () => {
           const executor = this.executors[index]
           if (executor !== undefined) this.serves(executor, partition)
+        },
+        onGrowth: (growth) => {
+          const executor = this.executors[index]
+          if (executor !== undefined) this.grows?.(executor, growth)
         },
         onFailed: (cause) => {
           if (cause instanceof Faulted) partition.machineFault = cause

@@ -97,7 +97,7 @@ export interface CommitOffsetsCommand {
   readonly generation: number
   readonly memberId: string
   readonly instanceId: string | null
-  /** How long the offsets are kept; null applies the broker's `offsets.retention.minutes`. */
+  /** How long the offsets are kept; null leaves that to the broker. */
   readonly retentionMs: number | null
   /** The request has a version before 9, which members of the consumer protocol must not use. */
   readonly predatesMemberEpochs?: boolean
@@ -219,6 +219,15 @@ export interface GroupListing {
   readonly groupType?: ModernGroupType
 }
 
+export interface EvictCommand {
+  readonly type: 'evict'
+  /** The retained records by topic name and partition, as far as their leaders have reported. */
+  readonly ranges: ReadonlyMap<
+    string,
+    ReadonlyMap<number, { readonly logStart: number; readonly highWatermark: number }>
+  >
+}
+
 export type GroupCommand =
   | ModernCommand
   | ShareCommand
@@ -237,6 +246,8 @@ export type GroupCommand =
   | { readonly type: 'deleteGroup'; readonly groupId: string }
   /** Removes the offsets of deleted topics, which would be wrong for new topics of the same name. */
   | { readonly type: 'forgetTopics'; readonly topics: readonly TopicIdentity[] }
+  | { readonly type: 'findIdleTopics' }
+  | EvictCommand
   /** Sent by the executor when `Machine.deadline` has passed. */
   | { readonly type: 'tick' }
   /** Takes the next step of the sweep for expired offsets now, whether it is due or not. */
@@ -259,6 +270,9 @@ export type GroupReplies = ModernReplies &
     listGroups: readonly GroupListing[]
     deleteGroup: null
     forgetTopics: null
+    findIdleTopics: readonly string[]
+    /** `withUnread` names the evicted groups that may have had unread records. Until `isOver`, the command is repeated. */
+    evict: { readonly withUnread: readonly string[]; readonly isOver: boolean }
     tick: null
     expire: null
   }

@@ -16,7 +16,7 @@ export function groupEventsOf(
   changes: readonly GroupChange[],
   catalog: TopicCatalog,
 ): BrokerEvent[] {
-  const reason = command.type === 'tick' || command.type === 'expire' ? 'expiry' : 'request'
+  const reason = ['tick', 'expire', 'evict'].includes(command.type) ? 'expiry' : 'request'
   const events: BrokerEvent[] = []
   for (const change of changes) {
     if (!('groupId' in change)) continue

@@ -7,8 +7,9 @@
  *     Stable, consumers              of topics not subscribed to   their commit
  *     otherwise                      none
  *
- * A retention time that the client sent (OffsetCommit 2 to 4) replaces that of the broker,
- * under the same conditions. A consumer group with members counts as Stable. A share group never expires.
+ * The broker has a retention only if `offsets.retention.minutes` is set; otherwise see eviction.ts. A retention time
+ * that the client sent (OffsetCommit 2 to 4) replaces it, under the same conditions.
+ * A consumer group with members counts as Stable. A share group and the offsets of a pinned group never expire.
  * An offset that a transaction may still replace stays, and so does its group.
  * The marks of replayed dead letters stay until their topic is deleted.
  */
@@ -19,8 +20,8 @@ import type { TopicPartitions } from './commands.ts'
 import type { GroupDecision } from './draft.ts'
 import { consumerProtocolType, type Group, isSubscribedTo } from './group.ts'
 import { groupOf } from './lookup.ts'
+import type { ClusterReader, Context } from './modern/context.ts'
 import { holdsMarks } from './replay-groups.ts'
-import type { GroupSettings } from './settings.ts'
 import type { CommittedOffset, GroupRecord, GroupsState } from './state.ts'
 
 /** The offsets that one step examines: heartbeats are served between two steps. */
@@ -35,7 +36,9 @@ const producersPerStep = 10_000
  * Decides the next step of the sweep through all groups. A new sweep starts one interval
  * after the last has ended.
  */
-export function sweep(state: Readonly<GroupsState>, now: Now, settings: GroupSettings): GroupDecision {
+export function sweep(context: Context): GroupDecision {
+  const { state, now, settings, cluster } = context
+  const pinned = pinnedGroupsOf(cluster)
   const isBegun = state.sweep.groupIds.length > 0
   const groupIds = isBegun ? state.sweep.groupIds : [...state.groups.keys()]
   const changes: GroupChange[] = []
@@ -47,7 +50,9 @@ export function sweep(state: Readonly<GroupsState>, now: Now, settings: GroupSet
     if (groupId === undefined || record === undefined) continue
     budget--
     for (const partitions of record.offsets.values()) budget -= partitions.size
-    const change = expire(state, groupId, record, now, settings)
+    if (record.modern?.type === 'share') continue
+    const expired = pinned.has(groupId) ? [] : expiredOffsets(context, groupId, record)
+    const change = deletionOf(state, groupId, expired)
     if (change !== null) changes.push(change)
   }
   const producerIds = position === groupIds.length ? expiredProducers(state, now) : []
@@ -68,45 +73,54 @@ function expiredProducers({ producers }: Readonly<GroupsState>, now: Now): numbe
   return ids
 }
 
-function expire(
-  state: Readonly<GroupsState>,
+export const pinnedGroupsOf = (cluster: ClusterReader): ReadonlySet<string> =>
+  cluster.pinnedGroups?.() ?? new Set()
+
+/** Returns the group's offsets by topic, without those that have to stay whatever their age. */
+export function expirableTopics(
+  group: Readonly<Group>,
+  record: GroupRecord,
+): [string, ReadonlyMap<number, CommittedOffset>][] {
+  const isKnown = group.protocolType === consumerProtocolType && group.subscribedTopics !== null
+  const mayExpire = group.phase === 'Empty' || (group.phase === 'Stable' && isKnown)
+  if (!mayExpire || record.modern?.type === 'share') return []
+  return [...record.offsets].filter(([name]) => !isSubscribedTo(group, name) && !holdsMarks(group.id, name))
+}
+
+function expiredOffsets(
+  { state, now, settings }: Context,
   groupId: string,
   record: GroupRecord,
-  now: Now,
-  settings: GroupSettings,
-): GroupChange | null {
+): TopicPartitions {
   const group = groupOf(state, groupId)
-  if (group === undefined || record.modern?.type === 'share') return null
-  const isExpired = expiryOf(group, now, settings)
-  const topics: TopicPartitions = [...record.offsets]
-    .filter(([name]) => isExpired !== null && !isSubscribedTo(group, name) && !holdsMarks(groupId, name))
+  if (group === undefined) return []
+  const retentionMs = settings.offsetsRetentionMs ?? Number.POSITIVE_INFINITY
+  const emptiedMs = group.phase === 'Empty' && group.protocolType !== null ? group.changedMs : null
+  const isExpired = ({ committedMs, expireMs }: CommittedOffset) =>
+    now.wallMs >= (expireMs === -1 ? (emptiedMs ?? committedMs) + retentionMs : expireMs)
+  return expirableTopics(group, record)
     .map(([name, partitions]) => ({
       name,
       partitions: [...partitions]
-        .filter(([index, offset]) => isExpired?.(offset) && !record.pending.get(name)?.has(index))
+        .filter(([index, offset]) => isExpired(offset) && !record.pending.get(name)?.has(index))
         .map(([index]) => index),
     }))
     .filter(({ partitions }) => partitions.length > 0)
-  const isBare = [...record.offsets].every(
-    ([name, all]) => topics.find((topic) => topic.name === name)?.partitions.length === all.size,
-  )
-  // Keep an Empty group that is live: it has pending ids, whose clients are about to join.
-  const isUnused = group.phase === 'Empty' && !state.live.has(groupId)
-  if (isBare && isUnused && record.pending.size === 0) return { type: 'groupDeleted', groupId }
-  return topics.length > 0 ? { type: 'offsetsDeleted', groupId, topics } : null
 }
 
-/** Returns the expiry test for the group's offsets of unsubscribed topics; null when none of them can expire now. */
-function expiryOf(
-  group: Readonly<Group>,
-  now: Now,
-  { offsetsRetentionMs }: GroupSettings,
-): ((offset: CommittedOffset) => boolean) | null {
-  const isOver = (since: number, { expireMs }: CommittedOffset) =>
-    expireMs === -1 ? now.wallMs - since >= offsetsRetentionMs : now.wallMs >= expireMs
-  const byCommit = (offset: CommittedOffset) => isOver(offset.committedMs, offset)
-  if (group.protocolType === null) return byCommit
-  if (group.phase === 'Empty') return (offset) => isOver(group.changedMs, offset)
-  const isKnown = group.protocolType === consumerProtocolType && group.subscribedTopics !== null
-  return group.phase === 'Stable' && isKnown ? byCommit : null
+/** Returns the change that deletes these offsets, and the group with them if nothing else remains of it. */
+export function deletionOf(
+  state: Readonly<GroupsState>,
+  groupId: string,
+  topics: TopicPartitions,
+): GroupChange | null {
+  const record = state.groups.get(groupId)
+  if (record === undefined) return null
+  const isBare =
+    topics.length === record.offsets.size &&
+    topics.every(({ name, partitions }) => partitions.length === record.offsets.get(name)?.size)
+  // Keep an Empty group that is live: it has pending ids, whose clients are about to join.
+  const isUnused = !state.live.has(groupId) && (record.modern?.members.size ?? 0) === 0
+  if (isBare && isUnused && record.pending.size === 0) return { type: 'groupDeleted', groupId }
+  return topics.length > 0 ? { type: 'offsetsDeleted', groupId, topics } : null
 }

@@ -5,7 +5,7 @@ import type { Footprint, Growth } from '../footprint.ts'
 import type { StoredProgress } from '../share-state/state.ts'
 import type { GroupChange } from './changes.ts'
 import type { CommitOffsetsCommand, GroupCommand } from './commands.ts'
-import type { GroupRecord, GroupsState } from './state.ts'
+import type { CommittedOffset, GroupRecord, GroupsState } from './state.ts'
 
 const groupBytes = 700
 /** What remains of a consumer group or share group without members, besides its topics and start positions. */
@@ -88,9 +88,9 @@ function measureMembers({ groups, live }: Readonly<GroupsState>): number {
   return bytes
 }
 
-function measureOffsets({ groups, producers, delivery }: Readonly<GroupsState>): number {
+export function measureOffsets({ groups, producers, delivery }: Readonly<GroupsState>): number {
   let bytes = producerBytes * producers.size
-  for (const [groupId, record] of groups) bytes += groupBytes + textBytes(groupId) + recordBytes(record)
+  for (const [groupId, record] of groups) bytes += storedGroupBytes(groupId, record)
   for (const topics of delivery.groups.values()) {
     for (const partitions of topics.values()) {
       for (const stored of partitions.values()) bytes += sharePartitionBytes + progressBytes(stored)
@@ -108,14 +108,17 @@ function progressBytes({
   return rangeBytes * (unfinished.length + archiving.length + 2 * leases.ranges.length) + reasonBytes
 }
 
-function recordBytes({ offsets, pending, modern }: GroupRecord): number {
-  let bytes = pending.size > 0 ? heapBytesOf(pending) : 0
+export function storedGroupBytes(groupId: string, { offsets, pending, modern }: GroupRecord): number {
+  let bytes = groupBytes + textBytes(groupId) + (pending.size > 0 ? heapBytesOf(pending) : 0)
   if (modern !== null)
     bytes += modernBytes + textBytes(modern.id) + heapBytesOf([modern.topics, modern.startPositions])
-  for (const [name, partitions] of offsets) {
-    bytes += topicBytes + textBytes(name)
-    for (const { metadata } of partitions.values()) bytes += offsetBytes + 2 * metadata.length
-  }
+  for (const [name, partitions] of offsets) bytes += topicOffsetsBytes(name, partitions)
+  return bytes
+}
+
+export function topicOffsetsBytes(name: string, partitions: ReadonlyMap<number, CommittedOffset>): number {
+  let bytes = topicBytes + textBytes(name)
+  for (const { metadata } of partitions.values()) bytes += offsetBytes + 2 * metadata.length
   return bytes
 }
 
@@ -131,7 +134,8 @@ function commitGrowth(
   const record = state.groups.get(groupId)
   const isFirst = record === undefined || record.offsets.size + record.pending.size === 0
   // The first offset accounts for the group itself, which would otherwise be deleted soon after its members have left.
-  let bytes = isFirst ? groupBytes + textBytes(groupId) + (record === undefined ? 0 : recordBytes(record)) : 0
+  let bytes =
+    isFirst && record !== undefined ? storedGroupBytes(groupId, record) : newGroupBytes(state, groupId)
   let addsOffset = false
   for (const { name, partitions } of command.topics) {
     const known = record?.offsets.get(name)

@@ -20,6 +20,7 @@ import { decideDelivery } from './delivery.ts'
 import { deleteGroup, describeGroup, listGroups } from './describe.ts'
 import { Draft, type GroupDecision, type GroupReply } from './draft.ts'
 import { groupEventsOf } from './events.ts'
+import { evict, findIdleTopics } from './eviction.ts'
 import { sweep } from './expiry.ts'
 import { groupsFootprint } from './footprint.ts'
 import { emptyGroup, type Group, stableGroup } from './group.ts'
@@ -136,10 +137,14 @@ function decide(context: Context, command: GroupCommand): GroupDecision {
       return deleteGroup(existingGroup(state, command.groupId), token)
     case 'forgetTopics':
       return forgetTopics(state, command.topics, token)
+    case 'findIdleTopics':
+      return replyOnly(token, findIdleTopics(context))
+    case 'evict':
+      return evict(context, command)
     case 'tick':
       return tick(context)
     case 'expire':
-      return { ...sweep(state, now, settings), replies: [{ to: token, reply: null }] }
+      return { ...sweep(context), replies: [{ to: token, reply: null }] }
   }
 }
 
@@ -194,7 +199,7 @@ function tick(context: Context): GroupDecision {
     .flatMap((groupId) => state.live.get(groupId) ?? [])
     .map((group) => applyTimeouts(group, now, settings))
   decisions.push(...expireMembers(context))
-  if (state.sweep.nextMs <= now.monotonicMs) decisions.push(sweep(state, now, settings))
+  if (state.sweep.nextMs <= now.monotonicMs) decisions.push(sweep(context))
   return {
     changes: decisions.flatMap(({ changes }) => changes),
     volatile: decisions.flatMap(({ volatile }) => volatile),

@@ -16,13 +16,16 @@ export interface GroupSettings {
   readonly consumerAssignors: readonly string[]
   /** `group.consumer.migration.policy`: 'bidirectional', 'upgrade', 'downgrade' or 'disabled'. */
   readonly migrationPolicy: string
-  readonly offsetsRetentionMs: number
+  /** null keeps offsets until their memory is needed. */
+  readonly offsetsRetentionMs: number | null
+  /** This machine's part of the share 'committed offsets'. */
+  readonly offsetsBytesMax: number
   readonly offsetsRetentionCheckIntervalMs: number
   /** The longest metadata of a committed offset, in UTF-16 units, as Kafka counts it. */
   readonly offsetMetadataMaxBytes: number
 }
 
-/** Kafka's defaults, except `groupMaxSize` and `groupsMax`, which are unlimited in Kafka. */
+/** Kafka's defaults, except that Kafka limits neither groups nor their size, and expires offsets after seven days. */
 export const groupSettingDefaults: GroupSettings = {
   groupInitialRebalanceDelayMs: 3000,
   groupMinSessionTimeoutMs: 6000,
@@ -34,7 +37,8 @@ export const groupSettingDefaults: GroupSettings = {
   shareGroupMaxSize: 1000,
   consumerAssignors: ['uniform', 'range'],
   migrationPolicy: 'bidirectional',
-  offsetsRetentionMs: 604_800_000,
+  offsetsRetentionMs: null,
+  offsetsBytesMax: Number.POSITIVE_INFINITY,
   offsetsRetentionCheckIntervalMs: 600_000,
   offsetMetadataMaxBytes: 4096,
 }

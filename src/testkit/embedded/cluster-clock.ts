@@ -14,8 +14,8 @@ export interface ClusterClock {
   now(): number
   /**
    * Moves the wall clock of all brokers forward, by milliseconds or a duration such as '90s', '1h 30m' or '2w'.
-   * Resolves when transactions have timed out, also those of connected producers; offsets of empty groups, idle
-   * producers and transactional ids have expired; and retention and compaction have run. Sessions of group members and
+   * Resolves when transactions have timed out, also those of connected producers; offsets of groups, idle
+   * producers and transactional ids have expired if they are due; and retention and compaction have run. Sessions of group members and
    * of SASL, idle connections, quotas, elections and the delays of faults keep real time.
    *
    * Jobs whose delay or backoff is over become due; `settled` waits until they are handled. The `delayMs` of a client in
@@ -139,5 +139,6 @@ async function expireOffsets(broker: LocalBroker): Promise<void> {
       do await coordinator.execute({ type: 'expire' })
       while (isSweeping())
     }
+    await broker.groupEviction.check(coordinator)
   }
 }

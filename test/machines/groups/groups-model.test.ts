@@ -165,7 +165,7 @@ class Watch {
 t.test('whatever clients do', async (t) => {
   let stable = 0
   const property = fc.property(steps, fc.integer({ min: 3, max: 9 }), (steps, version) => {
-    const harness = new GroupsHarness({ groupMaxSize: 4 })
+    const harness = new GroupsHarness({ groupMaxSize: 4, offsetsRetentionMs: 7 * 86_400_000 })
     const watch = new Watch(harness)
     const players = Array.from({ length: clients }, (_, index) => {
       const isStatic = index % 3 === 0

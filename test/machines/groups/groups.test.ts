@@ -714,7 +714,7 @@ t.test('offsets', async (t) => {
   t.test('expire (KIP-211)', async (t) => {
     const check = 600_000
     t.test('of a group without members, counted from when the last one left', async (t) => {
-      const harness = new GroupsHarness()
+      const harness = new GroupsHarness({ offsetsRetentionMs: 7 * day })
       const a = new Client(harness, 'a')
       stabilize(a)
       a.commit('t', 0, 5)
@@ -729,7 +729,7 @@ t.test('offsets', async (t) => {
       harness.checkReplica()
     })
     t.test('of a simple group each for itself, counted from its commit', async (t) => {
-      const harness = new GroupsHarness()
+      const harness = new GroupsHarness({ offsetsRetentionMs: 7 * day })
       const simple = new Client(harness, 'simple')
       simple.commit('t', 0, 5)
       harness.advance(day)
@@ -740,7 +740,7 @@ t.test('offsets', async (t) => {
       t.equal(harness.phase(), 'Dead')
     })
     t.test('of a stable group only for topics that it no longer subscribes to', async (t) => {
-      const harness = new GroupsHarness()
+      const harness = new GroupsHarness({ offsetsRetentionMs: 7 * day })
       const traits = { sessionTimeoutMs: 1_800_000 }
       const a = new Client(harness, 'a', { ...traits, metadata: subscribed('wanted') })
       stabilize(a)
@@ -760,7 +760,7 @@ t.test('offsets', async (t) => {
       t.ok(harness.state.groups.get('connect')?.offsets.has('other'), 'nobody knows what others subscribe to')
     })
     t.test('but a group that somebody is about to join stays', async (t) => {
-      const harness = new GroupsHarness()
+      const harness = new GroupsHarness({ offsetsRetentionMs: 7 * day })
       const a = new Client(harness, 'a')
       stabilize(a)
       a.leave()
@@ -773,7 +773,7 @@ t.test('offsets', async (t) => {
       t.equal(harness.phase(), 'Dead')
     })
     t.test('as the client wishes where it says so (OffsetCommit 2 to 4)', async (t) => {
-      const harness = new GroupsHarness()
+      const harness = new GroupsHarness({ offsetsRetentionMs: 7 * day })
       const simple = new Client(harness, 'simple')
       simple.commit('t', 0, 5, { retentionMs: day })
       simple.commit('t', 1, 5, { retentionMs: 2 ** 63 })
@@ -784,7 +784,7 @@ t.test('offsets', async (t) => {
       harness.checkReplica()
     })
     t.test('by the time that passes, not by steps of the clock', async (t) => {
-      const harness = new GroupsHarness()
+      const harness = new GroupsHarness({ offsetsRetentionMs: 7 * day })
       const simple = new Client(harness, 'simple')
       harness.advance(0.4) // Monotonic time has a fraction, what is stored has none.
       simple.commit('t', 0, 5)

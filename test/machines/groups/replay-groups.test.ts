@@ -38,10 +38,10 @@ t.test('the size limit applies to the merged marks', async (t) => {
 })
 
 t.test("marks never expire, unlike the group's offsets of other topics", async (t) => {
-  const { harness, client, mark } = replayGroup()
+  const { harness, client, mark } = replayGroup({ offsetsRetentionMs: 60_000 })
   mark(3)
   client.commit('other', 0, 1)
-  harness.advance(2 * harness.settings.offsetsRetentionMs)
+  harness.advance(3_600_000)
   t.strictSame(
     harness.fetchAll(client.groupId).map(({ name }) => name),
     ['failed'],

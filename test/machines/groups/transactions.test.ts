@@ -121,7 +121,7 @@ t.test('a marker that comes late does not end the next transaction', async (t) =
 })
 
 t.test('a group and its offsets stay while a transaction is open', async (t) => {
-  const harness = new GroupsHarness()
+  const harness = new GroupsHarness({ offsetsRetentionMs: 7 * day })
   const client = new Client(harness, 'simple')
   client.commit('t', 0, 1)
   client.commitTransactional({ id: 1, epoch: 0 }, 't', 0, 2)

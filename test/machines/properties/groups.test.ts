@@ -70,12 +70,18 @@ const commands: fc.Arbitrary<GroupCommand> = fc.oneof(
     command('fetchOffsets', { groupId, topics: fc.option(partitions), requireStable: fc.boolean() }),
     command('describeGroup', { groupId }),
     command('expire', {}),
+    command('evict', { ranges: fc.constant(new Map()) }),
   ),
 )
 
 t.test('whatever the group coordinator accepts applies on a follower and survives an image', async (t) => {
   assertAlwaysApplies(t, {
-    machine: groupsMachine({ ...groupSettingDefaults, groupInitialRebalanceDelayMs: 0, groupMaxSize: 3 }),
+    machine: groupsMachine({
+      ...groupSettingDefaults,
+      groupInitialRebalanceDelayMs: 0,
+      groupMaxSize: 3,
+      offsetsBytesMax: 1,
+    }),
     commands,
     resolve(command, { live, producers }) {
       const group = 'groupId' in command ? live.get(command.groupId) : undefined

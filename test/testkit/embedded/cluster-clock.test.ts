@@ -65,7 +65,10 @@ for (const [nodes, hasDirectory] of [
 t.test(
   'offsets of an empty group expire, across a restart, while a connected member keeps its session',
   async (t) => {
-    const cluster = await clusterFor(t, { topics: [{ name: 'orders', configs: { 'retention.ms': -1 } }] })
+    const cluster = await clusterFor(t, {
+      topics: [{ name: 'orders', configs: { 'retention.ms': -1 } }],
+      settings: { 'offsets.retention.minutes': 10_080 },
+    })
     const admin = clientFor(t, cluster).admin()
     await (await kafkajsProducer(t, cluster)).send('orders', 'a')
     const gone = await kafkajsConsumer(t, cluster, { groupId: 'gone' })

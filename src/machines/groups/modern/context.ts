@@ -27,6 +27,8 @@ export interface ClusterReader {
   timingOf(groupId: string, type: ModernGroupType): GroupTiming
   /** Whether the leader's disk has space for a new group. If the method is absent, there is space. */
   hasSpace?(): boolean
+  /** The groups that any topic names in `lograft.snapshot.pin.groups`. It reads all topics. */
+  pinnedGroups?(): ReadonlySet<string>
 }
 
 export const emptyCluster: ClusterReader = {

@@ -1,0 +1,122 @@
+/** Makes the coordinators that lead here evict idle groups: periodically, and whenever their state has grown. */
+import { Refused } from '../../base/errors.ts'
+import type { BrokerEvent } from '../../base/event.ts'
+import { child } from '../../base/maps.ts'
+import type { Settings } from '../../config/settings.ts'
+import { TaskScope } from '../../io/task-scope.ts'
+import type { Clock } from '../../io/world.ts'
+import type { EvictCommand } from '../../machines/groups/commands.ts'
+import type { ClusterMetadata } from './deleted-topics.ts'
+import type { GroupExecutor } from './group-executor.ts'
+
+interface PartitionReport {
+  readonly index: number
+  readonly epoch: number
+  readonly logStart: number
+  readonly highWatermark: number
+}
+
+export interface GroupEvictionOptions extends ClusterMetadata {
+  readonly clock: Clock
+  readonly settings: Settings
+  readonly leading: () => GroupExecutor[]
+  /** Asks all brokers for the partitions that they lead. */
+  readonly reportTopics: (
+    topicIds: readonly string[],
+  ) => Promise<{
+    readonly items: readonly { readonly topicId: string; readonly partitions: readonly PartitionReport[] }[]
+  }>
+  readonly onEvent: (event: BrokerEvent) => void
+}
+
+/** A check walks the coordinator's state, so it follows growth by this fraction of the limits. */
+const growthPerCheck = 1 / 32
+
+interface Watch {
+  /** The growth since the last check began, as a fraction of the limits. */
+  growth: number
+  isChecking: boolean
+}
+
+export class GroupEviction {
+  readonly #options: GroupEvictionOptions
+  readonly #scope: TaskScope
+  readonly #watches = new WeakMap<GroupExecutor, Watch>()
+  #isStarted = false
+
+  constructor(options: GroupEvictionOptions) {
+    this.#options = options
+    this.#scope = new TaskScope(options.clock)
+  }
+
+  /** Starts the periodic checks, which find the groups that have become idle since the last growth. */
+  start(): void {
+    if (this.#isStarted) return
+    this.#isStarted = true
+    this.#scope.every(this.#options.settings.get('offsets.retention.check.interval.ms'), () => {
+      for (const coordinator of this.#options.leading()) this.noteGrowth(coordinator, growthPerCheck)
+    })
+  }
+
+  /** @param fraction of the coordinator's limits */
+  noteGrowth(coordinator: GroupExecutor, fraction: number): void {
+    const watch = this.#watches.get(coordinator) ?? { growth: 0, isChecking: false }
+    this.#watches.set(coordinator, watch)
+    watch.growth += fraction
+    if (watch.isChecking || watch.growth < growthPerCheck) return
+    watch.isChecking = true
+    // Leave the current turn, because the coordinator is in the middle of a decision.
+    this.#scope.setTimer(0, () =>
+      this.#scope.spawn(async () => {
+        watch.growth = 0
+        await this.check(coordinator)
+        watch.isChecking = false
+        this.noteGrowth(coordinator, 0)
+      }),
+    )
+  }
+
+  /** Evicts what the coordinator has to. If it or the controller is unavailable, that is left to the next check. */
+  async check(coordinator: GroupExecutor): Promise<void> {
+    try {
+      const topics = await coordinator.execute({ type: 'findIdleTopics' })
+      if (topics.length === 0) return
+      // Catch up, so that the image has every pin.
+      await this.#options.commands.catchUp()
+      const ranges = await this.#rangesOf(topics)
+      while (!this.#scope.isCancelled) {
+        const { withUnread, isOver } = await coordinator.execute({ type: 'evict', ranges })
+        for (const groupId of withUnread) this.#report(groupId)
+        if (isOver) return
+      }
+    } catch (error) {
+      if (!(error instanceof Refused)) throw error
+    }
+  }
+
+  close(): void {
+    this.#scope.cancel()
+  }
+
+  async #rangesOf(names: readonly string[]): Promise<EvictCommand['ranges']> {
+    const { image, reportTopics } = this.#options
+    const { items } = await reportTopics(names.flatMap((name) => image.topics.byName(name)?.id ?? []))
+    const ranges = new Map<string, Map<number, PartitionReport>>()
+    for (const { topicId, partitions } of items) {
+      const name = image.topics.byId(topicId)?.name
+      if (name === undefined) continue
+      const known = child(ranges, name)
+      // A deposed leader may still report the partition.
+      for (const one of partitions)
+        if (one.epoch > (known.get(one.index)?.epoch ?? -1)) known.set(one.index, one)
+    }
+    return ranges
+  }
+
+  #report(groupId: string): void {
+    const message =
+      `the idle group ${JSON.stringify(groupId)} has lost its offsets to make room for other groups, although it may ` +
+      'have unread records. Delete unused groups, give the brokers a larger heap, or raise lograft.groups.max'
+    this.#options.onEvent({ level: 'warn', event: 'group.evicted', message, groupId })
+  }
+}

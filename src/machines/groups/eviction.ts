@@ -1,0 +1,116 @@
+/**
+ * Frees the memory of idle groups when their coordinator needs it, unless `offsets.retention.minutes` is set. Groups with
+ * nothing unread go first, and the longest idle first within both classes. A group with members loses only the offsets
+ * of topics to which it no longer subscribes.
+ *
+ * Only the leaders of partitions know what is unread, so the broker first asks for the topics of idle groups, and then
+ * sends their ranges with the command that evicts.
+ */
+import type { GroupChange } from './changes.ts'
+import type { EvictCommand, GroupReplies } from './commands.ts'
+import type { GroupDecision } from './draft.ts'
+import { deletionOf, expirableTopics, pinnedGroupsOf } from './expiry.ts'
+import { measureOffsets, storedGroupBytes, topicOffsetsBytes } from './footprint.ts'
+import { groupOf } from './lookup.ts'
+import type { Context } from './modern/context.ts'
+import type { GroupRecord } from './state.ts'
+
+/** Kafka's default retention, on which its clients rely. */
+const idleMinMs = 7 * 86_400_000
+
+/** Eviction starts and ends at these fractions of the limits, which are below the 0.8 of the alert on memory. */
+const startRatio = 0.75
+const endRatio = 0.7
+/** A group whose leaders have not reported may have unread records, so eviction waits for them up to this fraction. */
+const urgentRatio = 0.9
+
+/** The most groups in one decision, whose changes have to fit into a batch. */
+const groupsPerStep = 1000
+
+interface IdleGroup {
+  readonly groupId: string
+  readonly record: GroupRecord
+  /** The topics whose offsets may go. */
+  readonly topics: readonly string[]
+  /** The coordinator's time of the group's last change, or of the last commit in `topics`. */
+  readonly activeMs: number
+}
+
+/** In the order of eviction. */
+const backlogs = ['none', 'unknown', 'unread'] as const
+type Backlog = (typeof backlogs)[number]
+
+/** Returns the topics of the groups that may be evicted; none while the coordinator has room. */
+export function findIdleTopics(context: Context): string[] {
+  const { state } = context
+  if (fillRatio(context, measureOffsets(state), state.groups.size) <= startRatio) return []
+  return [...new Set(idleGroups(context).flatMap(({ topics }) => topics))]
+}
+
+export function evict(context: Context, { ranges }: EvictCommand): GroupDecision {
+  const { state, token } = context
+  const ranked = idleGroups(context)
+    .map((idle) => ({ ...idle, backlog: backlogOf(context, idle, ranges) }))
+    .sort((a, b) => backlogs.indexOf(a.backlog) - backlogs.indexOf(b.backlog) || a.activeMs - b.activeMs)
+  const changes: GroupChange[] = []
+  const withUnread: string[] = []
+  let bytes = measureOffsets(state)
+  let groups = state.groups.size
+  for (const { groupId, record, topics, backlog } of ranked.slice(0, groupsPerStep)) {
+    if (fillRatio(context, bytes, groups) <= (backlog === 'unknown' ? urgentRatio : endRatio)) break
+    const offsets = [...record.offsets].filter(([name]) => topics.includes(name))
+    const partitions = offsets.map(([name, all]) => ({ name, partitions: [...all.keys()] }))
+    const change = deletionOf(state, groupId, partitions)
+    if (change === null) continue
+    changes.push(change)
+    if (backlog !== 'none') withUnread.push(groupId)
+    if (change.type === 'groupDeleted') {
+      bytes -= storedGroupBytes(groupId, record)
+      groups--
+    } else for (const [name, all] of offsets) bytes -= topicOffsetsBytes(name, all)
+  }
+  const reply: GroupReplies['evict'] = { withUnread, isOver: changes.length < groupsPerStep }
+  return { changes, volatile: [], replies: [{ to: token, reply }] }
+}
+
+function fillRatio({ settings }: Context, bytes: number, groups: number): number {
+  return Math.max(bytes / settings.offsetsBytesMax, groups / settings.groupsMax)
+}
+
+function idleGroups({ state, now, settings, cluster }: Context): IdleGroup[] {
+  if (settings.offsetsRetentionMs !== null) return []
+  const pinned = pinnedGroupsOf(cluster)
+  const idle: IdleGroup[] = []
+  for (const [groupId, record] of state.groups) {
+    const group = groupOf(state, groupId)
+    if (group === undefined || pinned.has(groupId) || record.pending.size > 0) continue
+    // An Empty group that is live has pending ids, whose clients are about to join.
+    if (group.phase === 'Empty' && state.live.has(groupId)) continue
+    const topics = expirableTopics(group, record)
+    let activeMs = group.changedMs
+    for (const [, partitions] of topics) {
+      for (const { committedMs } of partitions.values()) activeMs = Math.max(activeMs, committedMs)
+    }
+    if (topics.length > 0 && now.wallMs - activeMs >= idleMinMs)
+      idle.push({ groupId, record, topics: topics.map(([name]) => name), activeMs })
+  }
+  return idle
+}
+
+/** A partition without a committed offset, such as one that was added during the pause, is unread from its start. */
+function backlogOf(
+  { cluster }: Context,
+  { record, topics }: IdleGroup,
+  ranges: EvictCommand['ranges'],
+): Backlog {
+  let backlog: Backlog = 'none'
+  for (const name of topics) {
+    for (const index of cluster.topics.byName(name)?.placements.keys() ?? []) {
+      const range = ranges.get(name)?.get(index)
+      const committed = record.offsets.get(name)?.get(index)?.offset ?? -1
+      if (range === undefined) backlog = 'unknown'
+      else if (Math.max(committed, range.logStart) < range.highWatermark) return 'unread'
+    }
+  }
+  return backlog
+}

@@ -1,0 +1,156 @@
+import t from 'tap'
+import type { EvictCommand } from '../../../src/machines/groups/commands.ts'
+import { measureOffsets } from '../../../src/machines/groups/footprint.ts'
+import { emptyCluster } from '../../../src/machines/groups/modern/context.ts'
+import type { GroupSettings } from '../../../src/machines/groups/settings.ts'
+import { encodeSubscription } from '../../../src/protocol/consumer-protocol.ts'
+import { replayGroupOf } from '../../../src/protocol/replay-marks.ts'
+import { Client, GroupsHarness, stabilize, topicId } from './harness.ts'
+
+const day = 86_400_000
+const range = (logStart: number, highWatermark: number) => ({ logStart, highWatermark })
+/** Offset 10 is the end of `t`. The second partition of `grown` has records, and `offline` has no leader. */
+const ranges: EvictCommand['ranges'] = new Map([
+  ['t', new Map([[0, range(0, 10)]])],
+  ['emptied', new Map([[0, range(10, 10)]])],
+  ['grown', new Map([range(0, 10), range(0, 1)].entries())],
+])
+
+function coordinator(settings: Partial<GroupSettings>) {
+  const byName = (name: string) => ({ name, id: topicId, placements: name === 'grown' ? [[], []] : [[]] })
+  const harness = new GroupsHarness(
+    { offsetsRetentionCheckIntervalMs: day, groupMaxSessionTimeoutMs: 20 * day, ...settings },
+    { ...emptyCluster, topics: { ...emptyCluster.topics, byName }, pinnedGroups: () => new Set(['pinned']) },
+  )
+  const commit = (groupId: string, offset = 10, topic = 't') =>
+    new Client(harness, groupId, { groupId }).commit(topic, 0, offset).value
+  /** Returns the groups that have gone. */
+  const evict = () => {
+    const before = [...harness.state.groups.keys()]
+    if (harness.ask({ type: 'findIdleTopics' }).value.length > 0) harness.ask({ type: 'evict', ranges })
+    harness.checkReplica()
+    return before.filter((groupId) => !harness.state.groups.has(groupId))
+  }
+  return { harness, commit, evict }
+}
+
+t.test('without a retention, offsets stay while there is room', async (t) => {
+  const { harness, commit, evict } = coordinator({ groupsMax: 4 })
+  commit('simple')
+  const member = new Client(harness, 'member')
+  stabilize(member)
+  member.commit('t', 0, 10)
+  member.leave()
+  harness.advance(400 * day)
+  harness.failOver()
+  t.strictSame(evict(), [])
+  t.strictSame([...harness.state.groups.keys()], ['simple', 'g'])
+})
+
+t.test('groups with nothing unread go first, and the longest idle first', async (t) => {
+  const { harness, commit, evict } = coordinator({ groupsMax: 100 })
+  const idle = { behind: [9, 't'], grown: [10, 'grown'], done: [10, 't'], emptied: [3, 'emptied'] } as const
+  commit('later')
+  for (const [groupId, [offset, topic]] of Object.entries(idle)) {
+    commit(groupId, offset, topic)
+    harness.advance(1000)
+  }
+  commit('later')
+  harness.advance(7 * day)
+  for (let n = 0; n < 70; n++) commit(`young-${n}`)
+  t.strictSame(evict(), [], 'at 75%')
+  for (let n = 0; n < 4; n++) harness.ask({ type: 'deleteGroup', groupId: `young-${n}` })
+  const order = [0, 1, 2, 3, 4].flatMap((n) => {
+    const before = new Set(harness.state.groups.keys())
+    const { withUnread } = harness.ask({ type: 'evict', ranges }).value
+    commit(`new-${n}`)
+    return [...before]
+      .filter((id) => !harness.state.groups.has(id))
+      .map((id) => [id, withUnread.includes(id)])
+  })
+  t.strictSame(order, [
+    ['done', false],
+    ['emptied', false],
+    ['later', false],
+    ['behind', true],
+    ['grown', true],
+  ])
+})
+
+t.test('eviction frees memory from 75% down to 70%', async (t) => {
+  const offsetsBytesMax = 200_000
+  const { harness, commit, evict } = coordinator({ offsetsBytesMax })
+  const fill = () => measureOffsets(harness.state) / offsetsBytesMax
+  for (let n = 0; fill() < 0.74; n++) commit(`old-${n}`)
+  harness.advance(7 * day)
+  t.strictSame(evict(), [])
+  for (let n = 0; fill() <= 0.75; n++) commit(`new-${n}`)
+  evict()
+  t.ok(fill() > 0.69 && fill() <= 0.7, `${fill()}`)
+})
+
+t.test('a group without a report from its leaders goes only just before the limit', async (t) => {
+  const { harness, commit, evict } = coordinator({ groupsMax: 10 })
+  commit('behind', 9)
+  commit('unknown', 10, 'offline')
+  harness.advance(7 * day)
+  for (let n = 0; n < 7; n++) commit(`young-${n}`)
+  t.strictSame(evict(), [])
+  commit('last')
+  t.strictSame(evict(), ['behind', 'unknown'])
+})
+
+t.test('none goes within seven days of its last commit or member', async (t) => {
+  const { harness, commit, evict } = coordinator({ groupsMax: 2 })
+  commit('simple', 10, 'emptied')
+  const member = new Client(harness, 'member', { sessionTimeoutMs: 20 * day })
+  stabilize(member)
+  member.commit('t', 0, 10)
+  harness.advance(3 * day)
+  commit('simple')
+  member.leave()
+  harness.advance(7 * day - 1)
+  t.strictSame([evict(), harness.fetchAll('simple').length], [[], 2])
+  commit('simple')
+  harness.advance(1)
+  t.strictSame(evict(), ['g'])
+})
+
+t.test('a group with members loses only the offsets of topics that it has left', async (t) => {
+  const { harness, evict } = coordinator({ groupsMax: 1 })
+  const metadata = encodeSubscription({ topics: ['t'] }, 0)
+  const member = new Client(harness, 'member', { sessionTimeoutMs: 20 * day, metadata })
+  stabilize(member)
+  for (const topic of ['t', 'emptied']) member.commit(topic, 0, 10)
+  harness.advance(8 * day)
+  evict()
+  t.strictSame(
+    harness.fetchAll().map(({ name }) => name),
+    ['t'],
+  )
+})
+
+for (const offsetsRetentionMs of [null, day]) {
+  t.test(
+    `pins, share groups, marks and open transactions stay with a retention of ${offsetsRetentionMs}`,
+    async (t) => {
+      const { harness, commit, evict } = coordinator({ offsetsBytesMax: 1, offsetsRetentionMs })
+      commit('ordinary')
+      new Client(harness, 'pinned', { groupId: 'pinned' }).commit('t', 0, 10, { retentionMs: 1 })
+      commit(replayGroupOf('t'))
+      const offsets = [{ topic: 't', topicId, index: 0, startOffset: 10, leaderEpoch: 0 }]
+      harness.ask({ type: 'alterShareOffsets', groupId: 'share', offsets })
+      new Client(harness, 'open', { groupId: 'open' }).commitTransactional({ id: 1, epoch: 0 }, 't', 0, 10)
+      harness.advance(30 * day)
+      evict()
+      t.strictSame([...harness.state.groups.keys()], ['pinned', replayGroupOf('t'), 'share', 'open'])
+    },
+  )
+}
+
+t.test('with a retention, nothing goes earlier', async (t) => {
+  const { harness, commit, evict } = coordinator({ groupsMax: 1, offsetsRetentionMs: 30 * day })
+  commit('idle')
+  harness.advance(29 * day)
+  t.strictSame(evict(), [])
+})
