@@ -21,7 +21,6 @@ import { FilePool } from '../log/files/file-pool.ts'
 import { WalFiles, type WalFilesOptions } from '../log/wal/wal-files.ts'
 import { type ClusterState, emptyClusterState } from '../machines/cluster/state.ts'
 import type { PeerNetwork } from '../peers/peer-network.ts'
-import { reportCalls } from '../protocol/peer/report-calls.ts'
 import type { RemoteTier } from '../remote/remote-tier.ts'
 import { ReplicaHost } from '../replica/replica-host.ts'
 import type { TlsContexts } from '../security/tls/tls-contexts.ts'
@@ -78,7 +77,6 @@ import type { Traffic } from './partitions/traffic.ts'
 import type { ValidationThread } from './partitions/validation-threads.ts'
 import { type BrokerLogMemory, LocalReplicas } from './replicas/local-replicas.ts'
 import { patchMetadataLog } from './replicas/metadata-patches.ts'
-import { gather } from './reports/gather.ts'
 import { Retention } from './retention/retention.ts'
 import { ClusterAuthorizer } from './security/cluster-authorizer.ts'
 import { DeletedJobs } from './share/deleted-jobs.ts'
@@ -402,8 +400,8 @@ export class LocalBroker implements Broker {
     const offsetsAhead = new OffsetsAhead({ clock, image, partitions, calls, onEvent })
     this.#offsetsAhead = offsetsAhead
     const eviction = new GroupEviction({
-      clock, settings, image, commands, onEvent, leading: () => this.coordinators.all(),
-      reportTopics: (topicIds) => gather(this, reportCalls.topics, { topicIds }, ({ topics }) => topics),
+      clock, settings, image, commands, calls, onEvent,
+      leading: () => this.coordinators.all(), isAlive: (id) => this.isAlive(id),
     })
     this.groupEviction = eviction
     const groups = new GroupsTopic({ offsetsAhead, eviction, clock, settings, image, commands, space, onEvent })

@@ -6,26 +6,17 @@ import type { Settings } from '../../config/settings.ts'
 import { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
 import type { EvictCommand } from '../../machines/groups/commands.ts'
+import { reportCalls } from '../../protocol/peer/report-calls.ts'
+import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { ClusterMetadata } from './deleted-topics.ts'
 import type { GroupExecutor } from './group-executor.ts'
-
-interface PartitionReport {
-  readonly index: number
-  readonly epoch: number
-  readonly logStart: number
-  readonly highWatermark: number
-}
 
 export interface GroupEvictionOptions extends ClusterMetadata {
   readonly clock: Clock
   readonly settings: Settings
   readonly leading: () => GroupExecutor[]
-  /** Asks all brokers for the partitions that they lead. */
-  readonly reportTopics: (
-    topicIds: readonly string[],
-  ) => Promise<{
-    readonly items: readonly { readonly topicId: string; readonly partitions: readonly PartitionReport[] }[]
-  }>
+  readonly calls: Pick<PeerCalls, 'call'>
+  readonly isAlive: (nodeId: number) => boolean
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -99,10 +90,18 @@ export class GroupEviction {
   }
 
   async #rangesOf(names: readonly string[]): Promise<EvictCommand['ranges']> {
-    const { image, reportTopics } = this.#options
-    const { items } = await reportTopics(names.flatMap((name) => image.topics.byName(name)?.id ?? []))
-    const ranges = new Map<string, Map<number, PartitionReport>>()
-    for (const { topicId, partitions } of items) {
+    const { image, calls, isAlive } = this.#options
+    const topicIds = names.flatMap((name) => image.topics.byName(name)?.id ?? [])
+    const reports = [...image.brokers.keys()].filter(isAlive).map(async (nodeId) => {
+      try {
+        return (await calls.call(nodeId, reportCalls.topics, { topicIds })).topics
+      } catch (error) {
+        if (!(error instanceof Refused)) throw error
+        return []
+      }
+    })
+    const ranges = new Map<string, Map<number, { epoch: number; logStart: number; highWatermark: number }>>()
+    for (const { topicId, partitions } of (await Promise.all(reports)).flat()) {
       const name = image.topics.byId(topicId)?.name
       if (name === undefined) continue
       const known = child(ranges, name)
