@@ -17,7 +17,7 @@ import {
 import { type Assignor, kafkajsRoundRobin, range, roundRobin } from './assignors.ts'
 import type { ConsumerExtension } from './extension.ts'
 import type { Order } from './partition-jobs.ts'
-import type { RestoredState } from './restored-state.ts'
+import type { RestoredStates } from './restored-state.ts'
 import { cooperativeSticky, sticky } from './sticky-assignor.ts'
 import { toRe2, toRegExp } from './topic-pattern.ts'
 
@@ -175,8 +175,8 @@ export interface ConsumerSettings
   readonly assignments: ConsumerOptions['assignments'] | null
   /** False when `offsetReset` is derived from `from`. */
   readonly hasOffsetReset: boolean
-  /** By partition name, for the consumers of `client.snapshots`. */
-  readonly restored?: ReadonlyMap<string, RestoredState> | undefined
+  /** For the consumers of `client.snapshots`. */
+  readonly restored?: RestoredStates | undefined
   readonly extension?: ConsumerExtension | undefined
 }
 

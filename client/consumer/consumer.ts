@@ -47,7 +47,7 @@ import type { Member } from './member.ts'
 import type { OffsetCommitter, UncommittedOffsets } from './offset-committer.ts'
 import type { PartitionReader } from './partition-reader.ts'
 import { type ItemSource, RecordDelivery } from './record-delivery.ts'
-import type { RestoredState } from './restored-state.ts'
+import type { RestoredStates } from './restored-state.ts'
 import { followPartitions } from './topic-watch.ts'
 
 /** Records of one partition, in order. */
@@ -120,7 +120,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
     cluster: Cluster,
     createProducer: CreateProducer,
     options: ConsumerOptions,
-    restored?: ReadonlyMap<string, RestoredState>,
+    restored?: RestoredStates,
     extension?: ConsumerExtension,
   ) {
     this.#cluster = cluster
@@ -469,6 +469,8 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
 
   async #leave(timeoutMs: number, drainMs: number): Promise<void> {
     await this.#delivery.drain(drainMs)
+    if (this.#settings.restored !== undefined)
+      await this.#delivery.releaseStates(this.#delivery.readers, timeoutMs / 2)
     if (this.#member !== null) await this.#delivery.reportRevoked(this.assignment, false)
     await this.#committer.flush()
     await this.#member?.leave(timeoutMs)
@@ -577,6 +579,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
     this.#idle?.timer?.cancel()
     this.#idle = null
     this.#lifetime.resume(this, this.#settings.signal)
+    for (const { managed } of this.#delivery.readers) managed?.resume()
   }
 
   #isFinished(): boolean {

@@ -298,12 +298,20 @@ export class Dispatcher implements Dispatch {
     const deadLetters = this.#deadLetters
     job.record = attempt.original()
     if (jobs.reader.isLost || jobs.isStale) jobs.delay(job)
+    else if (jobs.reader.managed !== undefined && (job.state === 'active' || !isSerdeOutage(cause)))
+      this.#stop(attempt, cause)
     else if (isSerdeOutage(cause)) this.#awaitSerde(attempt, cause)
     else if (++job.failures >= (deadLetters?.deliveriesMax ?? Infinity) || isRejection(cause))
       void this.#reject(attempt, cause)
     else this.#retry(attempt, cause)
     this.#enqueue(jobs)
     this.#dispatch()
+  }
+
+  /** A retry would apply the record to a state that the handler may have changed already. */
+  #stop({ jobs, job }: Attempt, cause: unknown): void {
+    jobs.delay(job)
+    this.#listener.failed(cause)
   }
 
   #awaitSerde(attempt: Attempt, error: KafkaError): void {

@@ -9,6 +9,7 @@ import { addTo } from '../../src/base/maps.ts'
 import type { CancellationScope } from '../base/cancellation-scope.ts'
 import { channels } from '../base/diagnostics.ts'
 import { asKafkaError, KafkaError, NoOffset, readError, refused } from '../base/errors.ts'
+import { mapConcurrently } from '../base/map-concurrently.ts'
 import { ScheduledTask } from '../base/scheduled-task.ts'
 import type { ConnectionPurpose } from '../connection/broker-pool.ts'
 import type { Cluster } from '../connection/cluster.ts'
@@ -488,6 +489,10 @@ export class Fetcher {
     const readers = wanted.filter((reader) => !reader.hasPosition)
     const versions = new Map(readers.map((reader) => [reader, reader.version]))
     try {
+      if (this.#settings.restored !== undefined)
+        await mapConcurrently(readers, async (reader) => {
+          if (reader.managed !== undefined) reader.start = await reader.managed.restore()
+        })
       for (const found of await findStartPositions(this.#cluster, this.#settings, readers)) {
         const { reader, offset, leaderEpoch, isCommitted, isBeyondEnd } = found
         if (reader.version !== versions.get(reader)) continue

@@ -17,6 +17,7 @@ import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { ConsumerRecord } from '../base/record.ts'
 import type { Metadata } from '../connection/metadata.ts'
 import { type AbortedTransaction, AbortedTransactions } from './aborted-transactions.ts'
+import type { ManagedState } from './managed-state.ts'
 import { checkNotCompacted, type RestoredState } from './restored-state.ts'
 
 /** The data of one partition in a Fetch response. */
@@ -124,6 +125,8 @@ export class PartitionReader {
   jumps = 0
   /** The state that the application continues with these records, if it has restored one. */
   readonly restored: RestoredState | undefined
+  /** Set if the consumer owns that state. Every lookup of the position then restores it. */
+  managed: ManagedState | undefined
   readonly #options: ReaderOptions
   #chunks: Chunk[] = []
   #records: ConsumerRecord[] = []
@@ -410,6 +413,7 @@ export class PartitionReader {
   }
 
   #peek(): ConsumerRecord | null {
+    if (this.managed?.isHeld === true) return null
     while (!this.hasDecoded) {
       const chunk = this.#chunks[0]
       if (chunk === undefined) {
@@ -439,13 +443,15 @@ export class PartitionReader {
     const records = this.#isVisible(chunk, at) ? this.#readRecords(chunk.bytes, at) : []
     this.#advance(chunk)
     const { topic, partition, delivered } = this
+    const state = this.managed?.value
     const wanted: ConsumerRecord[] = []
     // The batch may begin before the position.
     for (const record of records) {
       if (record.offset < delivered) continue
-      const named = record as RecordView & { topic: string; partition: number }
+      const named = record as RecordView & { topic: string; partition: number; state?: object }
       named.topic = topic
       named.partition = partition
+      if (state !== undefined) named.state = state
       wanted.push(named)
     }
     return wanted

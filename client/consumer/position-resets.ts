@@ -155,6 +155,7 @@ export class PositionResets {
       return
     }
     if (this.defers(reader)) return
+    reader.managed?.discard()
     const { offsetReset, onTruncated } = this.#settings
     if (channels.truncated.hasSubscribers) channels.truncated.publish(truncation)
     const error = new LogTruncated(truncation)

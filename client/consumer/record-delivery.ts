@@ -16,6 +16,7 @@ import type { ConsumerSettings, RebalanceHooks } from './consumer-settings.ts'
 import type { Dispatch } from './extension.ts'
 import { Fetcher, type FetcherListener } from './fetcher.ts'
 import type { GroupMembership } from './group-offsets.ts'
+import { releaseStates, type StateHost } from './managed-state.ts'
 import type { MemberListener } from './member.ts'
 import { OffsetCommitter, type Progress } from './offset-committer.ts'
 import { PartitionReader } from './partition-reader.ts'
@@ -48,6 +49,7 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
   readonly #settings: ConsumerSettings
   readonly #scope: CancellationScope
   readonly #repeats: RepeatWatch
+  readonly #stateHost: StateHost
   /** The partition of the record or batch that the loop is processing, even if that has been revoked since. */
   #current: PartitionReader | null = null
   /** The state of that partition before the item was taken. */
@@ -88,6 +90,15 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
     this.fetcher = new Fetcher(cluster.within(scope), settings, purpose, scope, this)
     this.committer = new OffsetCommitter(cluster, settings, scope, this, membership)
     this.revoked = new RevokedReaders(cluster.metadata, settings)
+    this.#stateHost = {
+      cluster: cluster.within(scope),
+      hasUnfinished: (reader) => this.hasUnfinished(reader),
+      wake: () => {
+        this.fetcher.wake()
+        this.wake()
+      },
+      fail: (error) => this.#failFinally(error),
+    }
   }
 
   get polls(): number {
@@ -280,6 +291,8 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
     const reader = this.#current
     if (reader === null) return
     const { delivered } = reader
+    // The loop may have applied the item to the state, wholly or in part.
+    reader.managed?.discard()
     this.redeliverFrom(Math.max(this.#before.delivered, this.committer.pendingOffset(reader)))
     if (reader.delivered < delivered) this.#repeats.returned(reader)
     // An item that keeps failing must not hold up the other partitions.
@@ -323,13 +336,14 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
           new PartitionReader(partition, partition.from ?? start, {
             ...options,
             session: this.#session,
-            restored: restored?.get(partitionName(partition)),
+            restored: restored?.(partition),
           }),
       ),
     )
     this.revoked.carryOver(this.readers, before)
     for (const reader of this.readers) {
       if (before.has(reader.name)) continue
+      reader.managed = reader.restored?.manage?.(reader, this.#stateHost)
       this.#checkIsNewPartition(reader)
       this.committer.partitionAssigned(reader)
     }
@@ -375,6 +389,7 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
           `rebalanceTimeoutMs (${rebalanceTimeoutMs} ms): they may be processed twice; process fewer at a time, or raise it`,
       )
     }
+    if (this.#settings.restored !== undefined) await this.releaseStates(revoked, rebalanceTimeoutMs / 2)
     // `close` runs the hook, commits and leaves the group. Nothing may be released before that.
     if (this.isClosing) return new Promise((resolve) => this.#scope.onCancel(() => resolve()))
     // The membership may have ended meanwhile.
@@ -399,6 +414,11 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
     )
   }
 
+  /** Saves the managed states of partitions that leave the consumer. Never rejects. */
+  releaseStates(readers: readonly PartitionReader[], timeoutMs: number): Promise<void> {
+    return releaseStates(this.#stateHost.cluster, readers, timeoutMs)
+  }
+
   /** Runs the application's hook for revoked or lost partitions. */
   async reportRevoked(partitions: readonly TopicPartition[], isLost: boolean): Promise<void> {
     const { groupId, rebalance } = this.#settings
@@ -415,10 +435,14 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
     try {
       await this.#scope.race(Promise.resolve(hook.call(this.#settings.rebalance, partitions)))
     } catch (cause) {
-      // Under `run` the error must be final: `run` would continue after a retriable one, although the hook has failed.
-      if (this.#dispatcher === null) this.failed(asKafkaError(cause))
-      else this.#dispatcher.fail(asKafkaError(cause))
+      this.#failFinally(asKafkaError(cause))
     }
+  }
+
+  /** Unlike `failed`, it also ends `run` if the error is retriable. */
+  #failFinally(error: KafkaError): void {
+    if (this.#dispatcher === null) this.failed(error)
+    else this.#dispatcher.fail(error)
   }
 
   async #waitForLoop(timeoutMs: number, warning: string): Promise<void> {

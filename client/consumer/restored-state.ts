@@ -2,7 +2,10 @@
 import { recoveryGapOffsets } from '../../src/protocol/snapshot-format.ts'
 import * as batch from '../../src/records/batch.ts'
 import { NoOffset } from '../base/errors.ts'
+import type { TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
+import type { ManagedState, StateHost } from './managed-state.ts'
+import type { PartitionReader } from './partition-reader.ts'
 
 export interface RestoredState {
   /** The topic to which the state belongs. */
@@ -11,10 +14,15 @@ export interface RestoredState {
   readonly needsEveryRecord: boolean
   /**
    * Replaces the state with a newer snapshot, because `position` is not in the log. Resolves with the offset at which
-   * to continue; null if no trim has passed `position`.
+   * to continue; null if no trim has passed `position`, or if it has moved the reader itself.
    */
   restoreAgain?(cluster: Cluster, position: number): Promise<number | null>
+  /** Present if the consumer owns the state. It is called once, with the partition's new reader. */
+  manage?(reader: PartitionReader, host: StateHost): ManagedState
 }
+
+/** Called whenever a partition is assigned. */
+export type RestoredStates = (partition: TopicPartition) => RestoredState | undefined
 
 /**
  * A snapshot that contains lost records lies inside the gap of a recovery, so the consumer may see less than all of it.

@@ -1,5 +1,6 @@
 /** Lists and changes the series of a partition: the snapshots of each name and version. */
 import { errorName } from '../../src/base/error-codes.ts'
+import { messageOf } from '../../src/base/errors.ts'
 import { AlterSnapshots, snapshotActions } from '../../src/protocol/apis/alter-snapshots.ts'
 import { DescribeSnapshots } from '../../src/protocol/apis/describe-snapshots.ts'
 import type { Decoded, RequestInput } from '../../src/protocol/notation.ts'
@@ -25,6 +26,7 @@ import { mapConcurrently } from '../base/map-concurrently.ts'
 import { checkWholeNumber } from '../base/options.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
+import type { Snapshot } from './snapshots.ts'
 import type { SnapshottedTopic } from './snapshotted-topic.ts'
 import { findSnapshots, logStartOf, type StoredSnapshot } from './stored-snapshots.ts'
 
@@ -172,4 +174,31 @@ export function isHoldDenied(error: unknown): boolean {
   return ['TOPIC_AUTHORIZATION_FAILED', 'POLICY_VIOLATION', 'KAFKA_STORAGE_ERROR'].includes(
     asKafkaError(error).code,
   )
+}
+
+/** Keeps the records that a named consumer has not covered with a snapshot, if it may. @throws KafkaError */
+export async function holdLog(
+  cluster: Cluster,
+  { series, ...place }: TopicPartition & { readonly topicId: string; readonly series: SeriesId | null },
+): Promise<void> {
+  if (series === null) return
+  try {
+    await alterSeries(cluster, place, 'open', series)
+  } catch (error) {
+    if (!isHoldDenied(error)) throw error
+    cluster.settings.logger.warn(series, `consumer: it does not hold the log: ${messageOf(error)}`)
+  }
+}
+
+export function toSnapshot({
+  topic,
+  partition,
+  offset,
+  sizeBytes,
+  savedAtMs,
+  name = defaultName,
+  version = 1,
+}: Snapshot): Snapshot {
+  const isNamed = name !== defaultName || version !== 1
+  return { topic, partition, offset, sizeBytes, savedAtMs, ...(isNamed && { name, version }) }
 }

@@ -5,38 +5,45 @@
  */
 
 import { crc32c } from '../../src/base/crc32c.ts'
-import { messageOf } from '../../src/base/errors.ts'
 import {
   encodeDescription,
   type SnapshotDescription,
   snapshotsTopicOf,
 } from '../../src/protocol/snapshot-format.ts'
-import { defaultName, isSameSeries, type SeriesId } from '../../src/protocol/snapshot-series.ts'
+import {
+  defaultName,
+  isSameSeries,
+  isSnapshotName,
+  nameRule,
+  type SeriesId,
+} from '../../src/protocol/snapshot-series.ts'
 import { describeStalledHold } from '../../src/protocol/stalled-holds.ts'
 import type { CallOptions } from '../base/abort.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { BrokerRefused, InvalidArgument, type KafkaError, SnapshotRefused } from '../base/errors.ts'
 import { mapConcurrently } from '../base/map-concurrently.ts'
 import { checkBoolean, checkList, checkOptions, checkWholeNumber } from '../base/options.ts'
-import { checkPartition, partitionName, type TopicPartition } from '../base/partition.ts'
+import { checkPartition, partitionName, type TopicPartition, toTopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { Consumer } from '../consumer/consumer.ts'
 import type { ConsumerOptions } from '../consumer/consumer-settings.ts'
 import { listOffsets } from '../consumer/list-offsets.ts'
 import { createProducer, Producer } from '../producer/producer.ts'
 import { readChunks, type SnapshotContent } from './content-chunks.ts'
-import { PartitionState } from './partition-state.ts'
+import { ApplicationState, type StateSource } from './partition-state.ts'
 import {
   alterSeries,
   describeAllSeries,
   describeSeries,
-  isHoldDenied,
+  holdLog,
   type PartitionSeries,
   type SnapshotName,
   seriesIdOf,
   snapshotsIn,
+  toSnapshot,
 } from './series.ts'
 import { findSnapshottedTopic, type SnapshottedTopic } from './snapshotted-topic.ts'
+import { StatefulConsumer, type StateOptions } from './stateful-consumer.ts'
 import { readContent, type StoredSnapshot } from './stored-snapshots.ts'
 
 export interface Snapshot extends TopicPartition {
@@ -115,20 +122,25 @@ export interface RestoredSnapshot extends Snapshot {
   readonly gap?: SnapshotGap
 }
 
-export type SnapshotConsumerOptions = Omit<ConsumerOptions, 'groupId' | 'from' | 'offsetReset'> &
-  SnapshotName & {
-    /**
-     * Called with the newest snapshot of each partition before the consumer reads on from there. It replaces the
-     * state of that partition. It is called again if a newer snapshot deletes records that the consumer has not read, but
-     * never while the application processes a record of that partition.
-     */
-    readonly restore: (snapshot: RestoredSnapshot) => void | Promise<void>
-    /**
-     * Accept that compaction, while the topic had that cleanup.policy, or `lograft log repair` has removed records after
-     * a snapshot. By default the loop throws NoOffset there.
-     */
-    readonly allowCompacted?: boolean
-  }
+/** What all snapshot consumers accept. */
+interface SnapshotReadOptions
+  extends Omit<ConsumerOptions, 'topicPattern' | 'from' | 'offsetReset'>,
+    SnapshotName {
+  /**
+   * Accept that compaction, while the topic had that cleanup.policy, or `lograft log repair` has removed records after
+   * a snapshot. By default the loop throws NoOffset there.
+   */
+  readonly allowCompacted?: boolean
+}
+
+export interface SnapshotConsumerOptions extends Omit<SnapshotReadOptions, 'groupId'> {
+  /** Loads the newest snapshot of a partition into the application's empty state, before any record of that partition. */
+  readonly restore: (snapshot: RestoredSnapshot) => void | Promise<void>
+}
+
+export interface StatefulConsumerOptions<S extends object>
+  extends Omit<SnapshotReadOptions, 'retryDelayMs' | 'deadLetter' | 'onFailure'>,
+    StateOptions<S> {}
 
 /** Memory for the chunks that are not acknowledged yet. */
 const bufferBytesMax = 8 * 1024 * 1024
@@ -266,60 +278,58 @@ export class Snapshots {
   }
 
   /**
-   * Restores the newest snapshot of each partition, and returns a consumer without a group that continues from there,
-   * by default with 'read_committed'. It reads the partitions that exist now. The option `restore` must replace the
-   * partition's state, because it is called again whenever the consumer falls behind the oldest snapshot. A partition
-   * that has never had a snapshot or an upload starts at its log start offset, with a warning if that is not 0.
-   * With a name or a version, the consumer holds the log for it, and needs offset 0 or a snapshot.
+   * Returns a consumer that continues each partition after its newest snapshot, or at offset 0 without one. With a name
+   * or a version, it holds the log for it.
+   *
+   * With `initial` it is a `StatefulConsumer`, which owns the states. With a `groupId` too, the members divide the
+   * partitions and save their states, by default under the group's name. Without `initial`, the application keeps the
+   * state: the call restores the partitions that exist now, and the loop fails if one of them needs a second restore.
    * @throws NoOffset when records are gone that no snapshot contains. So does the loop, also when the topic is
    *   created again
    */
-  async consumer({
-    restore,
-    name,
-    version,
-    allowCompacted = false,
-    topics = [],
-    assignments = [],
-    ...options
-  }: SnapshotConsumerOptions): Promise<Consumer> {
-    const fixed = ['groupId', 'from', 'offsetReset'].find(
-      (option) => Reflect.get(options, option) !== undefined,
-    )
-    if (fixed !== undefined) {
-      throw new InvalidArgument(
-        `a snapshot consumer has no option '${fixed}': it always continues from the snapshot`,
-      )
-    }
+  consumer<S extends object>(options: StatefulConsumerOptions<S>): Promise<StatefulConsumer<S>>
+  consumer(options: SnapshotConsumerOptions): Promise<Consumer>
+  async consumer(
+    given: SnapshotReadOptions & Partial<Record<keyof StateOptions<object>, unknown>>,
+  ): Promise<Consumer> {
+    checkConsumerOptions(given)
+    const { name = nameOfGroup(given.groupId), version, allowCompacted = false, ...others } = given
+    // Aborted records are not part of the state.
+    const options = { ...others, isolation: others.isolation ?? 'read_committed' }
     checkBoolean('allowCompacted', allowCompacted)
     const series = seriesIdOf({ name, version })
-    const starts: (TopicPartition & { from: number })[] = []
-    const states = new Map<string, PartitionState>()
-    const apply = (snapshot: StoredSnapshot, content: AsyncIterable<Buffer>) =>
-      restore({ ...toSnapshot(snapshot), content })
-    const partitions = await this.#partitionsOf(assignments, topics)
-    for (const { topicId, ...partition } of partitions) {
-      const state = new PartitionState(partition, topicId, apply, allowCompacted, series)
-      starts.push({ ...partition, from: await state.restoreNewest(this.#cluster) })
-      states.set(partitionName(partition), state)
+    const partitions = await this.#partitionsOf(options.assignments ?? [], options.topics ?? [])
+    const topicIds = new Map(partitions.map(({ topic, topicId }) => [topic, topicId]))
+    const sourceOf = ({ topic, partition }: TopicPartition): StateSource => {
+      return { topic, partition, topicId: topicIds.get(topic) ?? '', series, allowCompacted }
     }
-    if (series !== null) await this.#hold(partitions, series)
-    // Default to read_committed, because aborted records are not part of the state.
-    const isolation = options.isolation ?? 'read_committed'
-    const settings = { ...options, isolation, assignments: starts, offsetReset: 'none' } as const
-    const consumer = new Consumer(this.#cluster, createProducer, settings, states)
+    const { initial, groupId, save, saveIntervalMs } = options
+    const consumer = [initial, groupId, save, saveIntervalMs].some((option) => option !== undefined)
+      ? new StatefulConsumer(
+          this.#cluster,
+          { ...(options as StatefulConsumerOptions<object>), offsetReset: 'none' },
+          { sourceOf, save: (snapshot, call) => this.save(snapshot, call) },
+        )
+      : await this.#restoreAll(partitions.map(sourceOf), options as SnapshotConsumerOptions)
     for (const [key, used] of this.#consumers) if (!used.consumer.isReading) this.#consumers.delete(key)
-    for (const [key, { topicId }] of states) this.#consumers.set(key, { consumer, topicId })
+    for (const one of partitions) this.#consumers.set(partitionName(one), { consumer, topicId: one.topicId })
     return consumer
   }
 
-  async #hold(partitions: readonly Omit<Target, 'offset'>[], series: SeriesId): Promise<void> {
-    try {
-      await mapConcurrently(partitions, (place) => alterSeries(this.#cluster, place, 'open', series))
-    } catch (error) {
-      if (!isHoldDenied(error)) throw error
-      this.#cluster.settings.logger.warn(series, `consumer: it does not hold the log: ${messageOf(error)}`)
+  async #restoreAll(
+    sources: readonly StateSource[],
+    { restore, topics: _topics, ...options }: SnapshotConsumerOptions,
+  ): Promise<Consumer> {
+    const assignments: (TopicPartition & { from: number })[] = []
+    const states = new Map<string, ApplicationState>()
+    for (const source of sources) {
+      const state = new ApplicationState(source, restore)
+      assignments.push({ ...toTopicPartition(source), from: await state.restore(this.#cluster) })
+      states.set(partitionName(source), state)
     }
+    await mapConcurrently(sources, (source) => holdLog(this.#cluster, source))
+    const settings = { ...options, assignments, offsetReset: 'none' } as const
+    return new Consumer(this.#cluster, createProducer, settings, (one) => states.get(partitionName(one)))
   }
 
   async #partitionsOf(assignments: readonly TopicPartition[], topics: readonly string[]) {
@@ -334,6 +344,30 @@ export class Snapshots {
     }
     return found
   }
+}
+
+/** @throws InvalidArgument */
+function checkConsumerOptions(options: Pick<ConsumerOptions, 'topics' | 'assignments'>): void {
+  const option = (name: string): unknown => Reflect.get(Object(options), name)
+  if (typeof option('restore') !== 'function')
+    throw new InvalidArgument(`restore must be a function, not ${describeValue(option('restore'))}`)
+  checkList('topics', options.topics ?? [])
+  checkList('assignments', options.assignments ?? [])
+  if (option('topicPattern') !== undefined)
+    throw new InvalidArgument("a snapshot consumer has no option 'topicPattern': name its topics")
+  const fixed = ['from', 'offsetReset'].find((name) => option(name) !== undefined)
+  if (fixed !== undefined)
+    throw new InvalidArgument(
+      `a snapshot consumer has no option '${fixed}': it always continues from the snapshot`,
+    )
+}
+
+/** Two groups with the same name for their snapshots would restore each other's states. */
+function nameOfGroup(groupId: string | undefined): string | undefined {
+  if (groupId === undefined || isSnapshotName(groupId)) return groupId
+  throw new InvalidArgument(
+    `group ${describeValue(groupId)} needs the option name, because the name of its snapshots must have ${nameRule}`,
+  )
 }
 
 type Target = TopicPartition & { readonly offset: number; readonly topicId: string }
@@ -429,17 +463,4 @@ function withTails(stored: readonly StoredSnapshot[]): Snapshot[] {
 function gapAfter(snapshot: StoredSnapshot | undefined, logStart: number): { gap?: SnapshotGap } {
   if (snapshot === undefined || snapshot.offset >= logStart) return {}
   return { gap: { from: snapshot.offset, to: logStart } }
-}
-
-function toSnapshot({
-  topic,
-  partition,
-  offset,
-  sizeBytes,
-  savedAtMs,
-  name = defaultName,
-  version = 1,
-}: Snapshot): Snapshot {
-  const isNamed = name !== defaultName || version !== 1
-  return { topic, partition, offset, sizeBytes, savedAtMs, ...(isNamed && { name, version }) }
 }

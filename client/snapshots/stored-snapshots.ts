@@ -200,7 +200,7 @@ async function* recordsFrom(
       prefetchBytesMax: bytesMax,
       partitionBytesMax: Math.min(bytesMax, 1024 * 1024),
     },
-    new Map([[partitionName(storage), { topicId: snapshotsTopicId, needsEveryRecord: false }]]),
+    () => ({ topicId: snapshotsTopicId, needsEveryRecord: false }),
   )
   try {
     yield* consumer

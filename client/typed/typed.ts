@@ -13,13 +13,14 @@ import type { Producer } from '../producer/producer.ts'
 import type { ProducerOptions } from '../producer/producer-settings.ts'
 import type { ShareConsumer } from '../share/share-consumer.ts'
 import type { ShareConsumerOptions } from '../share/share-settings.ts'
-import type { SnapshotConsumerOptions, Snapshots } from '../snapshots/snapshots.ts'
+import type { SnapshotConsumerOptions, Snapshots, StatefulConsumerOptions } from '../snapshots/snapshots.ts'
 import type { EventTable, ValueTable } from '../table/table.ts'
 import type { EventTableOptions, ValueTableOptions } from '../table/table-settings.ts'
 import type { PendingSends } from './pending-sends.ts'
 import { type DeserializationErrorHandler, TypedConsumer, TypedShareConsumer } from './typed-consumer.ts'
 import { TypedProducer } from './typed-producer.ts'
 import { type Deserializing, declaredType, type TopicName } from './typed-records.ts'
+import { TypedSnapshotConsumer, type TypedStatefulConsumer } from './typed-stateful-consumer.ts'
 
 /** What a typed consumer reads, and what it does with records of other types. */
 interface TypedSubscription<N extends string> {
@@ -55,6 +56,9 @@ type TableKey<D extends TopicType> = D extends { readonly key: object } ? NonNul
 
 export interface TypedSnapshots<T extends TopicTypes> extends Pick<Snapshots, 'save' | 'list' | 'restore'> {
   /** Like `Snapshots.consumer`. The records after the snapshot have types. */
+  consumer<N extends TopicName<T>, S extends object>(
+    options: Omit<StatefulConsumerOptions<S>, Subscribing> & TypedSubscription<N>,
+  ): Promise<TypedStatefulConsumer<T, N, S>>
   consumer<N extends TopicName<T>>(
     options: Omit<SnapshotConsumerOptions, Subscribing> & TypedSubscription<N>,
   ): Promise<TypedConsumer<T, N>>
@@ -85,11 +89,18 @@ export class TypedClient<T extends TopicTypes> {
       list: (topic, options) => snapshots.list(topic, options),
       series: (topic, options) => snapshots.series(topic, options),
       restore: (from) => snapshots.restore(from),
-      consumer: async ({ undecodable, onDeserializationError = undecodable, ...options }) => {
-        this.#checkDeclared(options)
-        return new TypedConsumer(await snapshots.consumer(options), topics, onDeserializationError, warn)
-      },
+      consumer: this.#snapshotConsumer.bind(this) as TypedSnapshots<T>['consumer'],
     }
+  }
+
+  async #snapshotConsumer(
+    given: SnapshotConsumerOptions & TypedSubscription<TopicName<T>>,
+  ): Promise<unknown> {
+    const { undecodable, onDeserializationError = undecodable, ...options } = given
+    this.#checkDeclared(options)
+    const consumer = await this.#client.snapshots.consumer(options)
+    const Typed = 'stateOf' in consumer ? TypedSnapshotConsumer : TypedConsumer
+    return new Typed(consumer, this.#topics, onDeserializationError, this.#warn)
   }
 
   /** Returns a producer whose `send` takes a topic, a value and options such as `key`. */

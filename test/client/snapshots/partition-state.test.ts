@@ -1,14 +1,17 @@
 /** A snapshot consumer that a trim overtakes. */
 import { text } from 'node:stream/consumers'
 import t from 'tap'
+import type { RestoredSnapshot } from '../../../client/client.ts'
 import { append, carts, startLoading, valuesOf, withCarts } from './carts.ts'
 
-t.test('a consumer that has not begun restores the newer snapshot, also one at its end', async (t) => {
-  const client = await withCarts(t)
+const readMembers = async ({ content }: RestoredSnapshot) => new Set((await text(content)).split(','))
+
+t.test('a consumer whose state is still empty restores a newer snapshot, also one at its end', async (t) => {
   for (const [offset, tail] of [
     [8, ['8', '9']],
     [10, []],
   ] as const) {
+    const client = await withCarts(t)
     const state: string[] = []
     const consumer = await startLoading(client, state)
     await client.snapshots.save({ ...carts, offset, content: `s${offset}` })
@@ -17,11 +20,18 @@ t.test('a consumer that has not begun restores the newer snapshot, also one at i
   }
 })
 
-t.test('run restores again only after its handler has finished, and warns of it', async (t) => {
-  const warnings: string[] = []
-  const warn = (_fields: object, message: string) => void warnings.push(message)
-  const logger = { debug() {}, info() {}, warn, error() {} }
-  const client = await withCarts(t, { records: 1, clientOptions: { logger } })
+t.test('a state that the application keeps is never restored twice', async (t) => {
+  const client = await withCarts(t)
+  await client.snapshots.save({ ...carts, offset: 2, content: 'ada,bob' })
+  const state: string[] = []
+  const unmanaged = await startLoading(client, state)
+  await client.snapshots.save({ ...carts, offset: 10, content: 'ada' })
+  await t.rejects(valuesOf(unmanaged), { name: 'NoOffset', message: /must be restored again.*not empty/ })
+  t.strictSame(state, ['ada,bob'])
+})
+
+t.test('run gets a new state only after its handler has finished', async (t) => {
+  const client = await withCarts(t, { records: 1 })
   const steps: string[] = []
   await client.producer().send({ ...carts, value: 'x'.repeat(1000) })
   for (let batches = 0; batches < 8; batches++) await append(client, 1)
@@ -30,18 +40,22 @@ t.test('run restores again only after its handler has finished, and warns of it'
     stopAtEnd: true,
     prefetchBytesMax: 1,
     partitionBytesMax: 1,
-    restore: async ({ content }) => void steps.push(await text(content)),
+    initial: () => new Set<string>(),
+    restore(snapshot) {
+      steps.push('restore')
+      return readMembers(snapshot)
+    },
   })
-  await consumer.run(async ({ offset }) => {
+  await consumer.run(async ({ offset, state }) => {
     if (offset === 0) await client.snapshots.save({ ...carts, offset: 9, content: 'nine' })
     steps.push(`${offset}`)
+    state.add(`${offset}`)
   })
-  t.match(steps.join(), /^0,(\d,)*nine,9$/)
-  t.match(warnings.join(), /was trimmed, so it has restored the snapshot at offset 9/)
-  t.match(warnings.join(), /deleted meanwhile remain: clear the partition's state/)
+  t.match(steps.join(), /^0,(\d,)*restore,9$/)
+  t.strictSame(consumer.stateOf(carts), new Set(['nine', '9']))
 })
 
-t.test('a snapshot that is replaced while it is read is followed by the next', async (t) => {
+t.test('a snapshot that is replaced before its first chunk is followed by the next', async (t) => {
   const client = await withCarts(t)
   await client.snapshots.save({ ...carts, offset: 2, content: 'two' })
   let state = ''
@@ -49,10 +63,26 @@ t.test('a snapshot that is replaced while it is read is followed by the next', a
     topics: ['carts'],
     async restore({ offset, content }) {
       if (offset === 2) await client.snapshots.save({ ...carts, offset: 9, content: 'nine' })
-      state = await text(content)
+      state += await text(content)
     },
   })
   t.equal(state, 'nine')
+})
+
+t.test('a snapshot that is replaced after it was read needs a new state', async (t) => {
+  const client = await withCarts(t)
+  await client.snapshots.save({ ...carts, offset: 2, content: 'two' })
+  const replacing = (at: number, by: number) => async (snapshot: RestoredSnapshot) => {
+    const members = await readMembers(snapshot)
+    if (snapshot.offset === at) await client.snapshots.save({ ...carts, offset: by, content: `s${by}` })
+    return members
+  }
+  const options = { topics: ['carts'], stopAtEnd: true }
+  const restore = async (snapshot: RestoredSnapshot) => void (await replacing(2, 5)(snapshot))
+  await t.rejects(client.snapshots.consumer({ ...options, restore }), { message: /must be restored again/ })
+  const initial = () => new Set<string>()
+  const managed = await client.snapshots.consumer({ ...options, initial, restore: replacing(5, 9) })
+  t.strictSame([await valuesOf(managed), managed.stateOf(carts)], [['9'], new Set(['s9'])])
 })
 
 t.test('a loop fails if restore does, after a seek, or if no snapshot has the deleted records', async (t) => {

@@ -207,8 +207,8 @@ t.test('a consumer restores the newest snapshots and goes on from there', async 
 
   const late = await start()
   await client.snapshots.save({ ...carts, offset: 9, content: 'nine' })
-  t.match(await read(late), [[9], { length: 10 }])
-  t.same([...state], [[0, 'nine']], 'the snapshot replaces the records that it lacks')
+  await t.rejects(read(late), { code: 'NO_OFFSET', message: /carts-0 must be restored again/ })
+  t.same([...state], [[0, 'eight']], 'no snapshot is restored on top of another')
   await client.admin().deleteRecords([{ ...carts, before: 'end' }])
   await t.rejects(start(), { code: 'NO_OFFSET', message: /records of carts-0 from offset 9 on were deleted/ })
 })
@@ -225,13 +225,15 @@ t.test('the first snapshot may be saved just when a consumer has found none', as
   await snapshots.save({ ...carts, offset: 9, content: 'nine' })
   for await (const { offset } of early) t.equal(offset, 9)
   t.same(restored, [9])
+})
 
-  await client.admin().createTopics([{ name: 'trimmed', partitions: 1, configs: snapshot }])
-  await client.producer().send({ topic: 'trimmed', value: 'x' })
-  await client.producer().send({ topic: 'trimmed', value: 'y' })
-  await client.admin().deleteRecords([{ topic: 'trimmed', partition: 0, before: 1 }])
-  const consumer = await snapshots.consumer({ topics: ['trimmed'], stopAtEnd: true, restore: () => {} })
-  for await (const { value } of consumer) t.equal(String(value), 'y', 'deleted records are no obstacle')
+t.test('a consumer builds no state from a log whose first records are gone', async (t) => {
+  const client = await withCarts(t)
+  await client.admin().deleteRecords([{ ...carts, before: 1 }])
+  await t.rejects(client.snapshots.consumer({ topics: ['carts'], restore: () => {} }), {
+    code: 'NO_OFFSET',
+    message: /carts-0 below offset 1 were deleted, and no snapshot contains them/,
+  })
 })
 
 t.test('a client that is closed while it restores does not call the snapshot damaged', async (t) => {
@@ -242,22 +244,6 @@ t.test('a client that is closed while it restores does not call the snapshot dam
     for await (const _ of restored?.content ?? []) await client.close()
   }
   await t.rejects(read(), { code: 'CLIENT_CLOSED' })
-})
-
-t.test('a snapshot that is saved while an older one is restored is restored, too', async (t) => {
-  const client = await withCarts(t)
-  await client.snapshots.save({ ...carts, offset: 2, content: 'two' })
-  const restored: number[] = []
-  const consumer = await client.snapshots.consumer({
-    assignments: [carts],
-    stopAtEnd: true,
-    restore: async ({ offset }) => {
-      restored.push(offset)
-      if (offset === 2) await client.snapshots.save({ ...carts, offset: 9, content: 'nine' })
-    },
-  })
-  t.same(restored, [2, 9])
-  for await (const { offset } of consumer) t.equal(offset, 9)
 })
 
 t.test('a snapshot that fills the disk changes nothing, and can be removed', async (t) => {
