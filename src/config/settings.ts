@@ -263,7 +263,6 @@ export class Settings {
   synonyms(name: SettingName, key: string = name): readonly { text: string; source: SettingSource }[] {
     const held = [...(this.#held.get(key) ?? [])].sort(strongestFirst)
     const given = held.map(({ text, source }) => ({ text, source }))
-    if (given.at(-1)?.source === 'default') return given
     return [...given, { text: textOf(table[name].default), source: 'default' }]
   }
 

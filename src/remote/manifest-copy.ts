@@ -38,6 +38,14 @@ export interface CopyWriter {
   readonly atMs: number
   /** Ascending. */
   readonly expiries: readonly Expiry[]
+  /** Present while the objects that the manifest has dropped at the end of tiering wait for their deletion. */
+  readonly dropped?: SavedWait
+}
+
+/** By `atMs`, objects had waited this long for their deletion. */
+export interface SavedWait {
+  readonly atMs: number
+  readonly waitedMs: number
 }
 
 /** By `atMs`, the objects that begin below `offset` had expired. */
@@ -167,11 +175,12 @@ function isWellFormed({ topicName, partitions, configs, manifest, writer }: Mani
   )
 }
 
-function isWriter({ history, id, atMs, expiries }: CopyWriter): boolean {
+function isWriter({ history, id, atMs, expiries, dropped }: CopyWriter): boolean {
   return (
     isCount(history, epochMax) &&
     typeof id === 'string' &&
     Number.isFinite(atMs) &&
+    (dropped === undefined || (Number.isFinite(dropped.atMs) && isCount(dropped.waitedMs))) &&
     expiries.every((expiry) => isCount(expiry.offset) && Number.isFinite(expiry.atMs))
   )
 }

@@ -21,10 +21,7 @@ export function reportUnusableConfigs(
   }
 }
 
-/** A cluster that began below level 6 keeps the defaults with which it was sized. */
-const earlierDefaults = new Map([['lograft.remote.delete.delay.ms', '0']])
-
-/** Applies the cluster's own defaults, the cluster-wide dynamic settings, and those for this broker. */
+/** Applies the cluster-wide dynamic settings, and those for this broker. */
 export function applyBrokerConfigs(
   settings: Settings,
   image: Readonly<ClusterState>,
@@ -32,7 +29,6 @@ export function applyBrokerConfigs(
   onEvent: (event: BrokerEvent) => void,
 ): void {
   const sources = [
-    ['default', image.clusterId !== '' && image.foundingLevel === 0 ? earlierDefaults : undefined],
     ['dynamic-default', image.brokerConfigs.get('')],
     ['dynamic', image.brokerConfigs.get(String(nodeId))],
   ] as const

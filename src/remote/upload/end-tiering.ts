@@ -49,7 +49,7 @@ export async function maybeEndTiering(leadership: Leadership, context: EndContex
     manifest: { ...manifest, start, entries: [], epochs: [], snapshots: [] },
   })
   const fate = context.store
-    ? 'are deleted'
+    ? 'are deleted after lograft.remote.delete.delay.ms'
     : 'remain in the object store, to which this broker has no access'
   const message = `tiering of ${name} was turned off: its objects ${fate}, and it now starts at offset ${start}`
   context.onEvent({ level: 'info', event: 'remote.disabled', message, partition: name, start })

@@ -1,12 +1,12 @@
 /**
- * Records when a partition's objects have expired, for `lograft.remote.delete.delay.ms`. The record travels from leader
- * to leader in the copy of the manifest. Losing any part of it only keeps objects for longer.
+ * Records when objects have expired, for `lograft.remote.delete.delay.ms`. The record travels from leader to leader
+ * through the store. Losing any part of it only keeps objects for longer.
  *
  * The delay runs on the monotonic clock: a jump of the wall clock may make records expire, and must not also end the
  * delay that lets a backup bring them back.
  */
 import type { Clock } from '../../io/world.ts'
-import type { CopyWriter, Expiry } from '../manifest-copy.ts'
+import type { CopyWriter, Expiry, SavedWait } from '../manifest-copy.ts'
 
 /** The times of the expiries count only relative to `atMs`. */
 type SavedExpiries = Pick<CopyWriter, 'atMs' | 'expiries'>
@@ -47,11 +47,53 @@ export class Expiries {
     return { atMs, expiries: shifted(this.#expiries, atMs - nowMs) }
   }
 
-  /** Only the wall clocks can tell the time since the record was saved, and they are trusted for one step. */
   #resume({ atMs, expiries }: SavedExpiries): Expiry[] {
-    const elapsedMs = Math.min(Math.max(0, this.#clock.now() - atMs), this.#delayMs() / steps)
-    return shifted(expiries, this.#clock.monotonic() - elapsedMs - atMs)
+    return shifted(expiries, monotonicTimeOf(atMs, this.#clock, this.#delayMs()) - atMs)
   }
+}
+
+/** The delay of objects that have expired all at once, because their topic was deleted or its tiering has ended. */
+export class DeleteWait {
+  readonly #clock: Clock
+  readonly #delayMs: () => number
+  /** Monotonic; null until the wait begins. */
+  #sinceMs: number | null = null
+
+  constructor(clock: Clock, delayMs: () => number) {
+    this.#clock = clock
+    this.#delayMs = delayMs
+  }
+
+  begin(): void {
+    this.#sinceMs = this.#clock.monotonic()
+  }
+
+  /** Continues a predecessor's wait, unless this one has begun. */
+  resume({ atMs, waitedMs }: SavedWait): void {
+    this.#sinceMs ??= monotonicTimeOf(atMs, this.#clock, this.#delayMs()) - waitedMs
+  }
+
+  get isRunning(): boolean {
+    return this.#sinceMs !== null && this.#waitedMs < this.#delayMs()
+  }
+
+  /** Changes whenever the wait should be saved again; null unless it is running. */
+  get step(): number | null {
+    return this.isRunning ? stepOf(this.#waitedMs, this.#delayMs()) : null
+  }
+
+  get saved(): SavedWait {
+    return { atMs: Math.ceil(this.#clock.now()), waitedMs: Math.floor(this.#waitedMs) }
+  }
+
+  get #waitedMs(): number {
+    return this.#sinceMs === null ? 0 : Math.max(0, this.#clock.monotonic() - this.#sinceMs)
+  }
+}
+
+/** Only the wall clocks can tell the time since a record was saved, and they are trusted for one step. */
+function monotonicTimeOf(savedAtMs: number, clock: Clock, delayMs: number): number {
+  return clock.monotonic() - Math.min(Math.max(0, clock.now() - savedAtMs), delayMs / steps)
 }
 
 function shifted(expiries: readonly Expiry[], byMs: number): Expiry[] {

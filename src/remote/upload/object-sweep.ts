@@ -13,7 +13,7 @@ import { nullIfLost } from './stored-ranges.ts'
 import type { UploadContext } from './tiered-partition.ts'
 
 type SweepContext = Pick<UploadContext, 'store' | 'world' | 'intervalMs' | 'totals'>
-type Owner = Pick<OwnHistory, 'deletable' | 'keptFrom' | 'owns' | 'verify'>
+type Owner = Pick<OwnHistory, 'deletable' | 'keptFrom' | 'keepsDropped' | 'owns' | 'verify'>
 type ListedObject = StoredObject & ParsedObjectKey
 
 /** What one step keeps: the objects of the manifest, and the expired ones from an offset on. */
@@ -33,6 +33,7 @@ export class ObjectSweep {
   readonly #owner: Owner
   /** The offset below which the expired objects were last removed. */
   #sweptTo = 0
+  #wasKeepingDropped = false
   /** The sweep of the whole prefix that is under way, and the last key that it has seen. */
   #cursor: { after: string | undefined } | null = null
   #dueMs = -Infinity
@@ -60,7 +61,9 @@ export class ObjectSweep {
    * @throws Faulted, Refused
    */
   async step(manifest: ManifestState): Promise<boolean> {
-    const { deletable, keptFrom } = this.#owner
+    const { deletable, keptFrom, keepsDropped } = this.#owner
+    if (this.#wasKeepingDropped && !keepsDropped) this.expectGarbage()
+    this.#wasKeepingDropped = keepsDropped
     if (deletable === 'nothing') return false
     const kept = { manifest, from: keptFrom }
     if (kept.from !== this.#sweptTo) {
@@ -107,6 +110,7 @@ export class ObjectSweep {
   /** Whether a backup may need an object that the manifest does not name. An index lives as long as what it lists. */
   async #isStillKept(object: ListedObject, { manifest, from }: Kept): Promise<boolean> {
     const { kind, baseOffset } = object
+    if (this.#owner.keepsDropped && baseOffset >= headOf(manifest)) return true
     if (kind === 'records') return from <= baseOffset && baseOffset < headOf(manifest)
     if (baseOffset > headOf(manifest)) return false
     return baseOffset >= from || ((await nullIfLost(readIndexEnd(this.#context.store, object))) ?? 0) > from

@@ -9,12 +9,13 @@
 import { assert } from '../../base/assert.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
+import { isTiered } from '../../config/tiered-configs.ts'
 import { StoreFaulted } from '../../io/object-store.ts'
 import { headOf, type ManifestState, uploadedEnd } from '../../log/state/manifest.ts'
 import { type ParsedObjectKey, partitionPrefix } from '../../log/state/object-key.ts'
 import { historyOfObject, isOfHistory, readCopies, type StoredHistory } from '../histories.ts'
-import { copiesPrefix, copyKey, encodeCopy, type PartitionName } from '../manifest-copy.ts'
-import { Expiries } from './expiries.ts'
+import { copiesPrefix, copyKey, encodeCopy, type ManifestCopy, type PartitionName } from '../manifest-copy.ts'
+import { DeleteWait, Expiries } from './expiries.ts'
 import { otherHistoryEvent } from './history-events.ts'
 import type { Leadership } from './leadership.ts'
 import { isStored } from './stored-ranges.ts'
@@ -39,6 +40,9 @@ export class OwnHistory {
   readonly #name: PartitionName
   readonly #onDiscarded: () => void
   readonly #expiries: Expiries
+  /** The wait of the objects that the manifest has dropped from its end, and the last copy that has named them. */
+  readonly #dropped: DeleteWait
+  #droppedAfter: ManifestCopy | null = null
   /** Tells this leadership's copies from those of a cloned log in the same epoch. */
   readonly #writerId: string
   /** The manifest at the beginning of the leadership. */
@@ -68,6 +72,7 @@ export class OwnHistory {
     this.#name = { clusterId, topicId: topic.id, index }
     this.#onDiscarded = onDiscarded
     this.#expiries = new Expiries(world.clock, context.deleteDelayMs)
+    this.#dropped = new DeleteWait(world.clock, context.deleteDelayMs)
     this.#writerId = world.random.bytes(8).toString('hex')
     this.#inherited = leadership.partition.replica.log.manifest
     this.#needsListing = this.#inherited.revision > 0
@@ -160,6 +165,8 @@ export class OwnHistory {
       await this.#begin(found)
     this.#own = found.filter((one) => this.#hasWritten(one))
     this.#others = found.filter((one) => !this.#own.includes(one))
+    const dropped = this.#own.at(-1)?.copy?.writer?.dropped
+    if (dropped !== undefined) this.#dropped.resume(dropped)
     this.#needsListing = false
     this.#listedMs = this.#context.world.clock.monotonic()
     this.#compareOthers(before)
@@ -241,21 +248,40 @@ export class OwnHistory {
     this.#noticeEndMs = world.clock.monotonic() + noticeMs
   }
 
-  /** Whether tiering was turned off, so that the history no longer needs its expired objects. */
+  /** Whether tiering was turned off, and the manifest has dropped its objects. */
   get #hasEnded(): boolean {
     const { manifest, partition } = this.#leadership
     return manifest.entries.length === 0 && partition.settings.remoteStorage === 'off'
   }
 
-  /** Beside other histories, an ended one keeps an empty copy. Deleting the topic would otherwise delete one of them. */
+  /** Whether objects were dropped since the last copy, so that their wait has yet to begin. Tiering may be on again. */
+  get #hasJustDropped(): boolean {
+    const copy = this.#own.at(-1)?.copy
+    if (!copy || copy === this.#droppedAfter || this.#context.deleteDelayMs() === 0) return false
+    const wasTiered = copy.manifest.entries.length > 0 || isTiered(new Map(Object.entries(copy.configs)))
+    return (
+      (this.#hasEnded && wasTiered) || uploadedEnd(copy.manifest) > uploadedEnd(this.#leadership.manifest)
+    )
+  }
+
+  /** Whether objects that the manifest has dropped from its end are still kept. Failed uploads look the same. */
+  get keepsDropped(): boolean {
+    return this.#hasJustDropped || this.#dropped.isRunning
+  }
+
+  /**
+   * An ended history keeps an empty copy for the delay, which it records. It also keeps one beside other histories,
+   * because deleting the topic would otherwise delete one of them.
+   */
   get #needsCopy(): boolean {
-    return !this.#hasEnded || this.#others.length > 0
+    return !this.#hasEnded || this.keepsDropped || this.#others.length > 0
   }
 
   get #source(): unknown[] {
     const { entries, start, snapshots } = this.#leadership.manifest
     const { configs, placements } = this.#leadership.partition.topic
-    return [entries, start, snapshots, configs, placements.length, this.#needsCopy, this.#expiries.step]
+    const steps = [this.#expiries.step, this.#dropped.step]
+    return [entries, start, snapshots, configs, placements.length, this.#needsCopy, ...steps]
   }
 
   /** Whether the store has a copy of this history from this leadership. Objects are uploaded only then. */
@@ -300,8 +326,13 @@ export class OwnHistory {
     const { revision, start, ownedEpoch: history } = manifest
     const { name: topicName, placements, configs } = leadership.partition.topic
     const expiries = this.#expiries.advance(headOf(manifest), this.#own.at(-1)?.copy?.writer)
+    if (this.#hasJustDropped) {
+      this.#droppedAfter = this.#own.at(-1)?.copy ?? null
+      this.#dropped.begin()
+    }
     const source = this.#source
-    const writer = { history, id: this.#writerId, ...expiries }
+    const dropped = this.#dropped.isRunning && { dropped: this.#dropped.saved }
+    const writer = { history, id: this.#writerId, ...expiries, ...dropped }
     const topic = { topicName, partitions: placements.length, configs: Object.fromEntries(configs) }
     const copy = { ...this.#name, ...topic, manifest, writer }
     const content = encodeCopy(copy)
@@ -316,7 +347,7 @@ export class OwnHistory {
 
   /** The offset from which expired objects are still kept. */
   get keptFrom(): number {
-    return this.#hasEnded ? Infinity : this.#expiries.keptFrom
+    return this.#hasEnded && !this.keepsDropped ? Infinity : this.#expiries.keptFrom
   }
 
   /**

@@ -158,8 +158,10 @@ export class SnapshotUploader {
     const { store, snapshots, totals } = this.#context
     const history = this.#history
     const state = [this.#schedule.completed, ...history.namedSnapshots].join()
-    const mayDelete = (): boolean => history.deletable !== 'nothing'
-    if (state === this.#sweptFor || !mayDelete() || !snapshots.mayExist(this.#leadership.partition)) return
+    const { partition } = this.#leadership
+    const mayDelete = (): boolean =>
+      history.deletable !== 'nothing' && !(partition.settings.remoteStorage === 'off' && history.keepsDropped)
+    if (state === this.#sweptFor || !mayDelete() || !snapshots.mayExist(partition)) return
     for (let after: string | undefined, hasMore = true; hasMore; ) {
       const { objects, isTruncated } = await store.list(this.#prefix, after)
       await history.verify()

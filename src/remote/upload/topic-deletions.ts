@@ -3,7 +3,8 @@
  * done, so neither an outage of the store nor a restart leaves objects behind.
  *
  * The copies of the manifests go first. If this cluster is a copy of one that still has the topic, the leaders there
- * respond with new histories, and a topic with several histories keeps its objects.
+ * respond with new histories, and a topic with several histories keeps its objects. The objects wait for the delete
+ * delay, so that an original that is stopped has time to respond too.
  */
 import { assert } from '../../base/assert.ts'
 import { Refused } from '../../base/errors.ts'
@@ -13,12 +14,13 @@ import { EventLimiter } from '../../io/event-limiter.ts'
 import { StoreFaulted } from '../../io/object-store.ts'
 import { isOfHistory, readCopies, type StoredHistory } from '../histories.ts'
 import { copiesPrefix } from '../manifest-copy.ts'
+import { DeletionDelay, isDelayRecord } from './deletion-delay.ts'
 import { discardCommand } from './history-events.ts'
 import type { UploadContext } from './tiered-partition.ts'
 
 type DeletionContext = Pick<
   UploadContext,
-  'store' | 'world' | 'clusterId' | 'noticeMs' | 'totals' | 'onEvent'
+  'store' | 'world' | 'clusterId' | 'noticeMs' | 'deleteDelayMs' | 'totals' | 'onEvent'
 >
 
 export interface DeletedTopics {
@@ -34,6 +36,7 @@ interface Deletion {
   /** When something was last removed. */
   readonly removedMs: number
   readonly dueMs: number
+  readonly delay: DeletionDelay
 }
 
 /** A prefix has to stay empty for this long, because the last uploads of its leaders may still arrive. */
@@ -74,15 +77,20 @@ export class TopicDeletions {
     assert(clusterId !== '' && topicId !== '', 'a deletion is limited to the prefix of one topic')
     const last = this.#deletions.get(topicId)
     if (last !== undefined && world.clock.monotonic() < last.dueMs) return
+    const delay = last?.delay ?? new DeletionDelay(this.#context, topicId)
+    if (delay.isResting) return
     const found = await readCopies(store, copiesPrefix(clusterId, topicId))
     const copies = last?.copies.length ? last.copies : found
+    // A recorded wait is stale if the topic has had a leader since, as when a copy of the cluster has recorded it.
+    if (found.length > 0) await delay.reset()
     if (hasSeveralHistories([...copies, ...found])) return await this.#keep(topicId, [...copies, ...found])
     const wait = (ms: number, removedMs = world.clock.monotonic()): void =>
-      void this.#deletions.set(topicId, { copies, removedMs, dueMs: world.clock.monotonic() + ms })
+      void this.#deletions.set(topicId, { copies, removedMs, dueMs: world.clock.monotonic() + ms, delay })
     if (last === undefined || found.length > 0) {
       // A removal that fails may have taken effect too.
       await store.remove(found.map(({ stored }) => stored.key)).finally(() => wait(noticeMs))
-    } else if (await this.#removeObjects(topicId)) wait(recheckMs)
+    } else if (await delay.advance()) wait(0)
+    else if (await this.#removeObjects(topicId)) wait(recheckMs)
     else if (world.clock.monotonic() - last.removedMs < emptyMsMin) wait(recheckMs, last.removedMs)
     else await this.#topics.forget(topicId)
   }
@@ -115,7 +123,7 @@ export class TopicDeletions {
     for (let count = 0, after: string | undefined; ; ) {
       const { objects, isTruncated } = await store.list(prefix, after)
       if (objects.length > 0) await store.remove(objects.map(({ key }) => key))
-      count += objects.length
+      count += objects.filter(({ key }) => !isDelayRecord(key)).length
       if (!isTruncated) return count
       after = objects.at(-1)?.key
     }

@@ -177,9 +177,9 @@ export class Scenario implements Surroundings {
   }
 
   /** Lets the log start reach `offset`. The delay of deletions keeps the objects for the whole run. */
-  #release(site: Site, topic: TopicName, offset: number, isDelayed = this.deleteDelayMs > 0): void {
+  #release(site: Site, topic: TopicName, offset: number): void {
     const { family, startMax } = site.logs[topic]
-    if (!isDelayed) family.releasedEnd = Math.max(family.releasedEnd, offset)
+    if (this.deleteDelayMs === 0) family.releasedEnd = Math.max(family.releasedEnd, offset)
     this.#update(site, topic, { startMax: Math.max(startMax, offset) })
   }
 
@@ -236,7 +236,7 @@ export class Scenario implements Surroundings {
 
   async #toggleTiering(site: Site, topic: TopicName): Promise<void> {
     const isTiered = !site.logs[topic].isTiered
-    if (!isTiered) this.#release(site, topic, await uploadedEndOf(site, topic), false)
+    if (!isTiered) this.#release(site, topic, await uploadedEndOf(site, topic))
     const configs = { 'remote.storage.enable': String(isTiered), 'remote.log.delete.on.disable': 'true' }
     await site.client.admin().alterConfigs({ type: 'topic', name: topic }, configs)
     this.#update(site, topic, { isTiered })

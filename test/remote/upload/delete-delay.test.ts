@@ -2,11 +2,13 @@
 // @release
 /** A manifest that a backup has saved stays readable for `lograft.remote.delete.delay.ms`. */
 import t from 'tap'
+import type { Admin } from '../../../client/client.ts'
 import { StoreFaulted } from '../../../src/io/object-store.ts'
 import { uploadedEnd } from '../../../src/log/state/manifest.ts'
 import { perSegment, TieredCluster } from './fixture.ts'
 
 const delay = 'lograft.remote.delete.delay.ms'
+const orders = { type: 'topic', name: 'orders' } as const
 
 t.test('an index object lives as long as any object in it', (t) =>
   TieredCluster.run({ brokers: 1 }, async (tier, cluster) => {
@@ -43,32 +45,91 @@ t.test('a failover and a restart neither shorten the delay nor begin it again', 
   }),
 )
 
-const waysToFreeSpace: Record<string, (tier: TieredCluster) => Promise<unknown>> = {
-  'lowering the delay': ({ cluster }) =>
-    cluster.withClient((client) =>
-      client.admin().alterConfigs({ type: 'broker', name: '1' }, { [delay]: '0' }),
-    ),
-  'turning tiering off': (tier) =>
-    tier.alter({ 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' }),
-  'deleting the topic': ({ cluster }) =>
-    cluster.withClient((client) => client.admin().deleteTopics(['orders'])),
+const turnOff = { 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' }
+const deletions: Record<string, (admin: Admin) => Promise<unknown>> = {
+  'a trim': (admin) => admin.deleteRecords([{ topic: 'orders', partition: 0, before: 6 * perSegment + 1 }]),
+  'turning tiering off': (admin) => admin.alterConfigs(orders, turnOff),
+  'deleting the topic': (admin) => admin.deleteTopics(['orders']),
 }
 
-for (const [way, free] of Object.entries(waysToFreeSpace)) {
-  t.test(`${way} does not wait`, (t) =>
-    TieredCluster.run({ brokers: 1, settings: { [delay]: 86_400_000 } }, async (tier, cluster) => {
+for (const [way, remove] of Object.entries(deletions)) {
+  t.test(`after ${way}, the objects wait for the delay, also across a failover and a restart`, (t) =>
+    TieredCluster.run(
+      { settings: { [delay]: 60_000 }, configs: { 'local.retention.bytes': '2500' } },
+      async (tier, cluster) => {
+        await tier.produce(6 * perSegment + 1)
+        await tier.settle()
+        const { keys, leaderId } = tier
+        const endMs = cluster.clock.monotonic() + 60_000
+        await cluster.withClient((client) => remove(client.admin()))
+        await cluster.pass(20_000)
+        cluster.machine(leaderId).kill()
+        await cluster.pass(20_000)
+        await cluster.stop()
+        await tier.start()
+        await cluster.pass(endMs - cluster.clock.monotonic())
+        t.strictSame(tier.keys, keys)
+        await cluster.pass(15_000)
+        t.strictSame(tier.keys, [])
+        if (way !== 'a trim') t.strictSame(tier.copyKeys, [])
+      },
+    ),
+  )
+
+  t.test(`after ${way}, lowering the delay frees the space`, (t) =>
+    TieredCluster.run({ brokers: 1, hasDefaultDelay: true }, async (tier, cluster) => {
       await tier.produce(6 * perSegment + 1)
       await tier.settle()
       const { keys } = tier
-      await tier.deleteRecords(-1)
-      await cluster.pass(5000)
+      await cluster.withClient((client) => remove(client.admin()))
+      await cluster.pass(8000)
       t.strictSame(tier.keys, keys)
-      await free(tier)
+      await cluster.withClient((client) =>
+        client.admin().alterConfigs({ type: 'broker', name: '1' }, { [delay]: '0' }),
+      )
       await cluster.pass(5000)
       t.strictSame(tier.keys, [])
     }),
   )
+
+  t.test(`by default, ${way} in a copy deletes no object of the stopped original`, (t) =>
+    TieredCluster.run({ brokers: 1, hasDefaultDelay: true }, async (tier, cluster) => {
+      await tier.produce(6 * perSegment + 1)
+      await tier.settle()
+      await cluster.stop(1)
+      await cluster.setFiles(2, cluster.files(1))
+      await cluster.machine(2).serve({ nodeId: 1, world: { objectStore: tier.storeOf(2) } })
+      await cluster.withClient((client) => remove(client.admin()), [2])
+      await cluster.pass(30_000)
+      await cluster.stop(2)
+      await tier.start()
+      await cluster.pass(8000)
+      t.strictSame(await tier.recordsOn(), tier.sent)
+    }),
+  )
 }
+
+t.test('turning tiering on again does not end the delay of the objects that it uploads anew', (t) =>
+  TieredCluster.run(
+    { brokers: 1, settings: { [delay]: 60_000 }, configs: { 'local.retention.bytes': '2500' } },
+    async (tier, cluster) => {
+      await tier.produce(6 * perSegment + 1)
+      await tier.settle()
+      const keys = tier.keys.filter((key) => key.endsWith('.log'))
+      const remaining = () => keys.filter((key) => tier.store.objects.has(key))
+      await tier.alter(turnOff)
+      await cluster.until(async () => tier.manifest.entries.length === 0)
+      await tier.alter({ 'remote.storage.enable': 'true' })
+      await cluster.pass(20_000)
+      await cluster.stop().then(() => tier.start())
+      await cluster.pass(30_000)
+      t.ok(tier.manifest.entries.length > 0)
+      t.strictSame(remaining(), keys)
+      await cluster.pass(20_000)
+      t.strictSame(remaining(), [])
+    },
+  ),
+)
 
 for (const jumpMs of [86_400_000, -86_400_000]) {
   for (const restarts of [false, true]) {
@@ -105,7 +166,6 @@ t.test('by default, a copy that runs beside a stopped original deletes none of i
     await cluster.stop(1)
     await cluster.setFiles(2, cluster.files(1))
     await cluster.machine(2).serve({ nodeId: 1, world: { objectStore: tier.storeOf(2) } })
-    const orders = { type: 'topic', name: 'orders' } as const
     await cluster.withClient((client) => client.admin().alterConfigs(orders, { 'retention.ms': '1' }), [2])
     await cluster.pass(30_000)
     await cluster.stop(2)
@@ -121,7 +181,7 @@ t.test('by default, a copy that runs beside a stopped original deletes none of i
   }),
 )
 
-t.test('a cluster that began at level 5 keeps the default of no delay after its upgrade', (t) =>
+t.test('a cluster that began at level 5 has the default of new clusters', (t) =>
   TieredCluster.run(
     { brokers: 1, hasDefaultDelay: true, settings: { featureLevelMax: 5 } },
     async (tier, cluster) => {
@@ -130,10 +190,11 @@ t.test('a cluster that began at level 5 keeps the default of no delay after its 
       await cluster.stop()
       await tier.startWith(1, { featureLevelMax: 6 })
       await cluster.withClient((client) => client.admin().updateFeatures({ 'lograft.version': 6 }))
+      const { keys } = tier
       await tier.deleteRecords(-1)
       await cluster.pass(8000)
-      t.strictSame(tier.keys, [])
-      t.equal(await delayOf(tier), '0')
+      t.strictSame(tier.keys, keys)
+      t.equal(await delayOf(tier), '86400000')
     },
   ),
 )

@@ -28,7 +28,13 @@ function indexed() {
   store.onWrite = (written) => removed.push(written)
   const sweep = async (): Promise<void> => {
     const totals = { uploadedBytes: 0, uploadedObjects: 0, removedObjects: 0 }
-    const owner = { deletable: 'all', keptFrom: 0, owns: () => true, async verify() {} } as const
+    const owner = {
+      deletable: 'all',
+      keptFrom: 0,
+      keepsDropped: false,
+      owns: () => true,
+      async verify() {},
+    } as const
     const objects = new ObjectSweep({ store, world, totals, intervalMs: 1000 }, prefix, owner)
     const manifest = restoredManifest({ start: 0, entries: [{ ...range, key, depth: 1 }], epochs: [] })
     await Promise.all([objects.step(manifest), world.clock.advance(1000)])

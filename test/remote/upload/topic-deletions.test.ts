@@ -33,7 +33,7 @@ t.test('a topic is forgotten when its prefix has stayed empty for ten minutes', 
   const totals = { uploadedBytes: 0, uploadedObjects: 0, removedObjects: 0 }
   const pending = new Set([id])
   const deletions = new TopicDeletions(
-    { store, world, totals, clusterId: 'ours', noticeMs: 1000, onEvent() {} },
+    { store, world, totals, clusterId: 'ours', noticeMs: 1000, deleteDelayMs: () => 0, onEvent() {} },
     { pending: () => [...pending], forget: async (topicId) => void pending.delete(topicId) },
   )
   const pass = async (minutes: number): Promise<void> => {
@@ -50,4 +50,54 @@ t.test('a topic is forgotten when its prefix has stayed empty for ten minutes', 
   t.strictSame([[...store.objects.keys()], totals.removedObjects, pending.size], [others, 2501, 1])
   await pass(4)
   t.equal(pending.size, 0)
+})
+
+function delayedDeletion() {
+  const world = { clock: new VirtualClock(), random: new SeededRandom(1) }
+  const store = new SimObjectStore(world)
+  const totals = { uploadedBytes: 0, uploadedObjects: 0, removedObjects: 0 }
+  const pending = new Set([id])
+  const object = `ours/${id}/0/a`
+  const addCopy = () => store.objects.set(`ours/manifests/${id}/0/1-1-0-1-00000000.json`, Buffer.alloc(1))
+  store.objects.set(object, Buffer.alloc(1))
+  addCopy()
+  /** Each call is a new controller, and the delay is 320 minutes. */
+  const control = async (minutes: number): Promise<void> => {
+    const deletions = new TopicDeletions(
+      {
+        store,
+        world,
+        totals,
+        clusterId: 'ours',
+        noticeMs: 1000,
+        deleteDelayMs: () => 19_200_000,
+        onEvent() {},
+      },
+      { pending: () => [...pending], forget: async (topicId) => void pending.delete(topicId) },
+    )
+    for (let left = minutes; left > 0; left--)
+      await Promise.all([deletions.run(), world.clock.advance(60_000)])
+  }
+  return { store, totals, pending, addCopy, control, isKept: () => store.objects.has(object) }
+}
+
+t.test('the objects wait for the delay, which each controller continues', async (t) => {
+  const { store, totals, pending, control, isKept } = delayedDeletion()
+  for (let controllers = 0; controllers < 4; controllers++) await control(80)
+  t.ok(isKept())
+  t.ok(store.calls.put <= 40 && store.calls.list < 120, 'waiting costs a few requests in each step')
+  await control(5)
+  t.strictSame([store.objects.size, totals.removedObjects], [0, 1])
+  await control(12)
+  t.equal(pending.size, 0, 'an empty prefix does not wait again')
+})
+
+t.test('the delay begins again if the topic has had a leader since it was recorded', async (t) => {
+  const { addCopy, control, isKept } = delayedDeletion()
+  await control(300)
+  addCopy()
+  await control(320)
+  t.ok(isKept())
+  await control(5)
+  t.notOk(isKept())
 })

@@ -70,7 +70,7 @@ export const tierMetrics: readonly Metric<Source>[] = [
   gauge(
     'lograft_remote_pending_deletions',
     [],
-    'Deleted topics whose prefix has not been empty for ten minutes yet. Only the active controller counts them.',
+    'Deleted topics whose objects wait for the delete delay, or whose prefix has not been empty for ten minutes yet. Only the active controller counts them.',
     of('pendingDeletions'),
   ),
   counter(
