@@ -29,7 +29,10 @@ t.test('the commands of docs/tiered-storage.md print what the page says', async 
   )
   const directory = temporaryDirectory()
   const reference = /It refers to records of 1 partition, 2.6 kB, that stay in file:\/\/\//
-  t.match((await inOld.run('backup', 'create', `${directory}/backups`)).stdout, reference)
+  t.match(
+    (await inOld.run('backup', 'create', `${directory}/backups`, '--no-include-remote')).stdout,
+    reference,
+  )
   t.match((await lograft(['backup', 'verify', `${directory}/backups`])).stdout, reference)
   t.match(
     (await lograft(['backup', 'restore', `${directory}/backups`, '--data-dir', `${directory}/data`])).stdout,

@@ -114,7 +114,6 @@ async function takeBackup({ context, cluster }: RestoreOptions): Promise<PutBack
   await createBackup({
     ...backup,
     client: { bootstrap, transport: transportOf(context, 'backup') },
-    includeRemote: true,
   })
   return async () => {
     const voters = plan.voters.map((id) => ({ id, host: hostOf(id), port: peerPort }))

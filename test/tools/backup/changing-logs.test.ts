@@ -137,7 +137,7 @@ t.test('a cut is given up when compaction replaces one of its records by a later
   const source = new Source(cluster, {})
   const { directory, progress, world } = site
   const logs = new LogCopies(
-    { source, directory, progress, clock: world.clock, chunkBytes: 1000, isFull: false },
+    { source, directory, progress, clock: world.clock, chunkBytes: 1000, isFull: false, checkFits() {} },
     [],
   )
   await logs.catchUp()

@@ -38,7 +38,10 @@ t.test(
     const path = newDirectory(t)
     const backup = (command: string, ...flags: string[]) =>
       lograft(['backup', command, path, ...flags], { env })
-    t.match(await backup('create', '--bootstrap', bootstrap), { code: 0, stdout: /valid at least until 2/ })
+    t.match(await backup('create', '--no-include-remote', '--bootstrap', bootstrap), {
+      code: 0,
+      stdout: /valid at least until 2/,
+    })
     t.match(await backup('verify'), { code: 0, stdout: /The store has them/ })
     for (const url of [`s3://${bucket}/empty`, 's3://deleted-bucket/production']) {
       const restored = await backup('restore', '--data-dir', newDirectory(t), '--remote-url', url)

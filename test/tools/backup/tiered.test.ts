@@ -2,11 +2,16 @@
 /** Backups of topics with tiered storage. */
 import t, { type Test } from 'tap'
 import { restoreSourceConfig } from '../../../src/protocol/apis/restore-partitions.ts'
+import { setLeaderEpoch } from '../../../src/records/batch.ts'
+import { batchPositions } from '../../../src/records/scan.ts'
 import { StoreSession } from '../../../src/remote/stores/store-session.ts'
+import { batchIdentity, isSameBatch } from '../../../src/tools/backup/create/copy-rules.ts'
 import { verifyBackups } from '../../../src/tools/backup/verify.ts'
 import { until } from '../../support/until.ts'
 import { newStore, objectsOf, retentionOf, tiered, untilUploaded, withStore } from '../tiered-site.ts'
 import { backupPath, boundsOf, consume, Site, send, values } from './site.ts'
+
+const referring = { includeRemote: false }
 
 async function start(t: Test) {
   const store = newStore()
@@ -27,14 +32,14 @@ t.test(
   'a backup refers to uploaded records, and the restored cluster reads but never deletes them',
   async (t) => {
     const { store, site } = await start(t)
-    t.notOk('remote' in (await site.backup()))
+    t.notOk('remote' in (await site.backup(referring)))
     await send(site, 'orders', values('a', 7))
     await site.cluster.brokers[0]?.restart()
     await send(site, 'orders', values('b', 7))
     await site.client.admin().deleteRecords([{ topic: 'orders', partition: 0, before: 1 }])
     await untilUploaded(site, store, 'orders')
     const downloads = store.calls.get
-    const created = await site.backup()
+    const created = await site.backup(referring)
     t.equal(store.calls.get, downloads, 'nothing is downloaded')
     t.match(created.remote, { urls: ['file:///remote'], partitions: 1 })
     t.ok(created.copiedBytes < 1024 && (created.remote?.bytes ?? 0) > 3000, 'only the last segment is copied')
@@ -66,15 +71,15 @@ t.test('each incremental backup is complete, also when uploads overtake the copy
   const { store, site } = await start(t)
   await send(site, 'orders', values('a', 4))
   await untilUploaded(site, store, 'orders')
-  await site.backup()
+  await site.backup(referring)
   await send(site, 'orders', values('b', 1))
-  t.ok((await site.backup()).copiedBytes < 400, 'only the new record is copied')
+  t.ok((await site.backup(referring)).copiedBytes < 400, 'only the new record is copied')
   await send(site, 'plain', ['p'])
   site.duringBackup(async () => {
     await send(site, 'orders', values('c', 9))
     await untilUploaded(site, store, 'orders')
   })
-  await site.backup()
+  await site.backup(referring)
   const all = await consume(site, 'orders')
   for (const [at, length] of [4, 5, 14].entries())
     t.strictSame(
@@ -92,13 +97,13 @@ t.test('transactions that cross the end of the uploads are atomic', async (t) =>
       .transaction(async (transaction) => {
         await transaction.send({ topic: 'plain', value: 'other' })
         for (const value of values('t', 4)) await transaction.send({ topic: 'orders', value })
-        if (ending === 'open') await site.backup()
+        if (ending === 'open') await site.backup(referring)
         if (ending === 'abort') throw new Error('abort')
       })
       .catch(() => {})
     if (ending !== 'open') {
       t.equal(await untilUploaded(site, store, 'orders'), 3)
-      await site.backup()
+      await site.backup(referring)
     }
     const restored = await site.restored({}, withStore(store))
     const counts = [(await consume(restored, 'orders')).length, (await consume(restored, 'plain')).length]
@@ -106,18 +111,67 @@ t.test('transactions that cross the end of the uploads are atomic', async (t) =>
   }
 })
 
-t.test('with includeRemote a backup holds the uploaded records, and outlives their deletion', async (t) => {
+t.test('by default a backup holds the uploaded records, and copies each of them once', async (t) => {
   const { store, site } = await start(t)
   await send(site, 'orders', values('a', 14))
   await untilUploaded(site, store, 'orders')
-  await site.backup()
+  await site.backup(referring)
   store.faults.latencyMs = 5
-  t.notOk('remote' in (await site.backup({ includeRemote: true })))
+  const first = await site.backup()
+  t.notOk('remote' in first)
   t.equal(versionOf(site, 'manifests/2.json'), 1)
+  await site.cluster.brokers[0]?.restart()
+  await send(site, 'orders', values('b', 7))
+  await untilUploaded(site, store, 'orders')
+  t.ok((await site.backup()).copiedBytes < 0.51 * first.copiedBytes, 'also after local records were uploaded')
+  t.equal((await site.backup()).copiedBytes, 0)
   const dataDir = site.newDataDir()
   t.strictSame((await site.restoreInto(dataDir)).untieredTopics, ['orders'])
   const withoutStore = await site.startFrom(dataDir)
   t.strictSame(await consume(withoutStore, 'orders'), await consume(site, 'orders'))
+  t.strictSame(site.warnings, [])
+})
+
+t.test('the space that a backup needs includes the uploaded records that it lacks', async (t) => {
+  const { store, site } = await start(t)
+  await send(site, 'orders', values('a', 14))
+  await untilUploaded(site, store, 'orders')
+  await site.backup(referring)
+  const withFree = (bytes: number) => {
+    const { world } = site
+    world.disk.freeBytes = () => bytes
+    return { world }
+  }
+  const files = site.files()
+  const refusal: unknown = await site.backup(withFree(2000)).catch((error: unknown) => error)
+  t.strictSame(site.files(), files, 'nothing is copied')
+  const { copiedBytes } = await site.backup({ ...withFree(2000), spaceCheck: false })
+  t.match(refusal, { name: 'SpaceLacking', neededBytes: copiedBytes, freeBytes: 2000 })
+  await send(site, 'orders', values('b', 3))
+  await untilUploaded(site, store, 'orders')
+  await t.resolves(site.backup(withFree(2000)), 'an increment fits')
+
+  await t.rejects(site.restoreInto('/small', withFree(copiedBytes)), { name: 'SpaceLacking' })
+  t.equal(site.world.disk.stat('/small'), null)
+  await t.resolves(site.restoreInto('/small', { ...withFree(copiedBytes), spaceCheck: false }))
+})
+
+t.test('records whose epochs the log has forgotten are backed up and restored', async (t) => {
+  const { store, site } = await start(t)
+  await send(site, 'orders', values('a', 7))
+  await untilUploaded(site, store, 'orders')
+  await site.backup()
+  // The batches are stamped as a broker does beyond its last 1,000 epochs.
+  const { directory } = site
+  const manifest = directory.manifest(1)
+  for (const chunk of manifest.partitions.flatMap(({ chunks }) => chunks.slice(0, 1))) {
+    const bytes = await directory.readObject(chunk)
+    for (const at of batchPositions(bytes)) setLeaderEpoch(bytes, at, -1)
+    t.ok(isSameBatch(batchIdentity(bytes), { ...batchIdentity(bytes), leaderEpoch: 1 }))
+    Object.assign(chunk, await directory.writeObject([bytes]))
+  }
+  await directory.writeManifest(manifest)
+  t.strictSame(await consume(await site.restored(), 'orders'), await consume(site, 'orders'))
 })
 
 t.test('the retention of a partition says when its uploads fail', async (t) => {
@@ -140,6 +194,7 @@ t.test('a topic whose restore from the store is incomplete does not fail a backu
     .admin()
     .createTopics([{ name: 'half', configs: { ...tiered, [restoreSourceConfig]: source } }])
   await site.backup()
+  t.match(site.warnings, [/no records of topic half/])
   const { client } = await site.restored({}, withStore(store))
   t.match(await client.admin().describeConfigs({ type: 'topic', name: 'half' }, [restoreSourceConfig]), [
     { value: source },
@@ -150,7 +205,7 @@ t.test('verify and restore name the objects that the store lacks', async (t) => 
   const { store, site } = await start(t)
   await send(site, 'orders', values('a', 10))
   await untilUploaded(site, store, 'orders')
-  await site.backup()
+  await site.backup(referring)
   await site.cluster.stop()
   const { clock } = site.world
   const access = { clock, isRequired: false, open: async () => new StoreSession(store, clock) }
@@ -191,7 +246,7 @@ t.test('expired objects stop a restore only if the backup was given a lifetime',
   await untilUploaded(site, store, 'orders')
   for (const delayMs of ['60000', '0']) {
     await admin.alterConfigs({ type: 'broker', name: '' }, { 'lograft.remote.delete.delay.ms': delayMs })
-    await site.backup()
+    await site.backup(referring)
   }
   const [first = '', second = ''] = [...store.objects.keys()].filter((key) => key.endsWith('.log')).sort()
   await admin.deleteRecords([{ topic: 'orders', partition: 0, before: 3 }])

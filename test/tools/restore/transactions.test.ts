@@ -43,7 +43,7 @@ for (const hasMarkers of [true, false]) {
       const { store, site } = await restored(t)
       for (const topic of topics) {
         t.strictSame(await boundsOf(site, topic), [0, hasMarkers ? 4 : 3])
-        await site.backup({ includeRemote: true })
+        await site.backup()
         await transact(site, topic, topic === 'aborted')
         await untilUploaded(site, store, topic)
       }
@@ -52,7 +52,7 @@ for (const hasMarkers of [true, false]) {
         expected.map(({ length }) => length),
         [4, 3],
       )
-      await site.backup({ includeRemote: true })
+      await site.backup()
       const unmarked = site.directory.manifest(3).partitions.flatMap((copy) => copy.unmarked ?? [])
       t.equal(unmarked.length, hasMarkers ? 0 : 2)
       t.notOk(

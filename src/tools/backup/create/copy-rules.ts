@@ -9,8 +9,8 @@ import { type LogDescription, nameOf, type SourcePartition } from './source.ts'
 const wasteBytesMin = 1024 * 1024
 
 export function emptyCopy({ topicId, index }: SourcePartition, log: LogDescription): PartitionCopy {
-  const { startOffset, leaderEpoch, cleanOffset } = log
-  const compaction = { leaderEpoch, cleanOffset }
+  const { startOffset, leaderEpoch, cleanOffset, isTiered } = log
+  const compaction = { leaderEpoch, cleanOffset, ...(isTiered && { isTiered }) }
   return {
     topicId,
     index,
@@ -39,27 +39,42 @@ export function completed({ remote: _earlier, ...copy }: PartitionCopy, log: Log
   return { ...local, remote: endpoint === null ? reference : { ...reference, endpoint } }
 }
 
+/** Whether a run builds on the copy. One that refers to the object store lacks the start of a log that is copied whole. */
+export function isReusable(copy: PartitionCopy, log: LogDescription): boolean {
+  return copy.startOffset <= log.startOffset && !isWasteful(copy, log) && !lacksOutcomes(copy, log)
+}
+
 /** Whether the copy has restored records without the outcomes of their transactions. */
-export function lacksOutcomes(copy: PartitionCopy, log: LogDescription): boolean {
+function lacksOutcomes(copy: PartitionCopy, log: LogDescription): boolean {
   return log.isRestored && copy.unmarked === undefined
 }
 
 /** Whether the copy consists mostly of records that the log has removed since. */
-export function isWasteful(copy: PartitionCopy, log: LogDescription): boolean {
+function isWasteful(copy: PartitionCopy, log: LogDescription): boolean {
   return bytesOf(trimmed(copy, log.startOffset).chunks) > 2 * log.sizeBytes + wasteBytesMin
 }
 
 /** Whether no round of compaction can have removed a tombstone or marker for a record that the copy has. */
 export function isEquallyCompacted({ compaction }: PartitionCopy, log: LogDescription): boolean {
+  // A tiered topic is not compacted, whoever leads it. Its gaps come from a migration or a repair.
+  if (compaction.isTiered && log.isTiered) return true
   return compaction.leaderEpoch === log.leaderEpoch && compaction.cleanOffset === log.cleanOffset
 }
 
-export function batchIdentity(bytes: Buffer): NonNullable<PartitionCopy['lastBatch']> {
+type BatchIdentity = NonNullable<PartitionCopy['lastBatch']>
+
+/** The epoch is 0 if the log has forgotten it, as it does for old records in the object store. */
+export function batchIdentity(bytes: Buffer): BatchIdentity {
   return {
     baseOffset: batch.baseOffset(bytes, 0),
-    leaderEpoch: batch.leaderEpoch(bytes, 0),
+    leaderEpoch: Math.max(0, batch.leaderEpoch(bytes, 0)),
     crc: batch.crc(bytes, 0),
   }
+}
+
+export function isSameBatch(found: BatchIdentity, copied: BatchIdentity): boolean {
+  const isSameEpoch = found.leaderEpoch === 0 || found.leaderEpoch === copied.leaderEpoch
+  return isSameEpoch && found.baseOffset === copied.baseOffset && found.crc === copied.crc
 }
 
 export interface Selection {

@@ -5,6 +5,7 @@
 import type { ClientOptions } from '../../../../client/client.ts'
 import { Cluster, settingsOf } from '../../../../client/internal.ts'
 import type { World } from '../../../io/world.ts'
+import { checkSpace } from '../disk-space.ts'
 import { BackupDirectory } from '../format/backup-directory.ts'
 import {
   type BackupManifest,
@@ -18,7 +19,7 @@ import type { BackupProgress } from '../progress.ts'
 import { type Cut, takeCut } from './cut.ts'
 import { History } from './history.ts'
 import { LogCopies } from './log-copies.ts'
-import { nameOf, Source } from './source.ts'
+import { incompleteTopics, nameOf, Source } from './source.ts'
 
 export interface CreateOptions {
   readonly world: Pick<World, 'disk' | 'clock' | 'random'>
@@ -31,8 +32,10 @@ export interface CreateOptions {
   /** Copies everything again. */
   readonly isFull?: boolean | undefined
   readonly includeCredentials?: boolean | undefined
-  /** Copies the records that are in the object store too, instead of referring to them. */
+  /** false refers to the records in the object store, instead of copying them. */
   readonly includeRemote?: boolean | undefined
+  /** false starts even if the disk seems too small. */
+  readonly spaceCheck?: boolean | undefined
   readonly chunkBytes?: number | undefined
 }
 
@@ -75,7 +78,13 @@ async function create(
   const history = new History(directory, progress, clusterId, options.keep)
   await history.prune()
   const earlier = history.newestCopies(isFull)
-  const logs = new LogCopies({ source, directory, clock: world.clock, progress, chunkBytes, isFull }, earlier)
+  const checkFits = (bytes: number): void => {
+    if (options.spaceCheck !== false) checkSpace(world.disk, options.path, bytes)
+  }
+  const logs = new LogCopies(
+    { source, directory, clock: world.clock, progress, chunkBytes, isFull, checkFits },
+    earlier,
+  )
   let manifest: BackupManifest
   try {
     const { cut, copies } = await copyCut(source, logs, world)
@@ -91,6 +100,11 @@ async function create(
     throw error
   }
   await history.add(manifest)
+  for (const topic of incompleteTopics(source.exported.state))
+    progress.warn(
+      `the backup has no records of topic ${topic}, whose restore from the object store is incomplete. ` +
+        'Complete it with `lograft topic restore` or delete the topic, and back up again',
+    )
   return { ...summaryOf(manifest), copiedBytes: logs.copiedBytes }
 }
 

@@ -3,13 +3,15 @@ import { Faulted } from '../../../base/errors.ts'
 import { keyOf } from '../../../broker/partitions/partition-table.ts'
 import type { BackupDirectory } from '../format/backup-directory.ts'
 import type { PartitionCopy } from '../format/documents.ts'
-import { completed } from './copy-rules.ts'
+import { completed, isReusable } from './copy-rules.ts'
 import { type CopierOptions, PartitionCopier } from './partition-copier.ts'
 import { type LogDescription, logsOf, type SourcePartition } from './source.ts'
 
 export interface LogCopiesOptions extends CopierOptions {
   readonly directory: Pick<BackupDirectory, 'writeObject' | 'writeCheckpoint'>
   readonly isFull: boolean
+  /** Throws unless the disk has space for this many bytes. */
+  checkFits(bytes: number): void
 }
 
 type Logs = ReadonlyMap<SourcePartition, LogDescription>
@@ -36,19 +38,25 @@ export class LogCopies {
 
   /** Copies all logs up to their present ends. */
   async catchUp(): Promise<void> {
-    const { source, progress } = this.#options
-    const copiedEnd = (partition: SourcePartition): number => {
-      const key = keyOfLog(partition)
-      return (this.#copiers.get(key)?.copy ?? this.#earlier.get(key))?.endOffset ?? 0
-    }
-    const logs = await source.retry('the logs of the cluster', () =>
-      source.describe(logsOf(source.exported.state), copiedEnd),
-    )
-    await progress.begin(
-      'copying',
-      [...logs.values()].reduce((sum, log) => sum + log.remainingBytes, 0),
-    )
+    const { source, progress, checkFits } = this.#options
+    const logs = await source.retry('the logs of the cluster', () => this.#describeAll())
+    const bytes = [...logs.values()].reduce((sum, log) => sum + log.remainingBytes, 0)
+    checkFits(bytes)
+    await progress.begin('copying', bytes)
     await this.#copy(logs)
+  }
+
+  /** The `remainingBytes` of each log are those that its copy lacks. */
+  async #describeAll(): Promise<Logs> {
+    const { source } = this.#options
+    const copyOf = (partition: SourcePartition): PartitionCopy | undefined =>
+      this.#copiers.get(keyOfLog(partition))?.copy ?? this.#earlier.get(keyOfLog(partition))
+    const logs = await source.describe(logsOf(source.exported.state), (one) => copyOf(one)?.endOffset ?? 0)
+    const startingOver = [...logs].flatMap(([partition, log]) => {
+      const copy = copyOf(partition)
+      return copy === undefined || isReusable(copy, log) ? [] : partition
+    })
+    return new Map([...logs, ...(await source.describe(startingOver))])
   }
 
   /**

@@ -10,8 +10,8 @@ import {
   batchIdentity,
   emptyCopy,
   isEquallyCompacted,
-  isWasteful,
-  lacksOutcomes,
+  isReusable,
+  isSameBatch,
   selectBatches,
 } from './copy-rules.ts'
 import { type LogDescription, nameOf, type Source, type SourcePartition } from './source.ts'
@@ -53,7 +53,7 @@ export class PartitionCopier {
     this.#partition = partition
     this.#log = log
     this.copy = earlier ?? emptyCopy(partition, log)
-    if (earlier === undefined || isWasteful(earlier, log) || lacksOutcomes(earlier, log)) this.#startOver()
+    if (earlier === undefined || !isReusable(earlier, log)) this.#startOver()
   }
 
   /** Takes a newer description of the log. */
@@ -117,12 +117,8 @@ export class PartitionCopier {
       isUploaded: Math.max(startOffset, lastBatch.baseOffset) < this.#log.uploadedEnd,
       connection,
     }
-    const found = batchIdentity((await this.#options.source.fetch(this.#partition, range)).records)
-    return (
-      found.baseOffset === lastBatch.baseOffset &&
-      found.leaderEpoch === lastBatch.leaderEpoch &&
-      found.crc === lastBatch.crc
-    )
+    const { records } = await this.#options.source.fetch(this.#partition, range)
+    return isSameBatch(batchIdentity(records), lastBatch)
   }
 
   /** Takes outcomes only below `uploadedEnd`, because a later transaction may have been committed after the cut. */

@@ -11,6 +11,7 @@ import {
 } from '../../../../client/internal.ts'
 import { groupBy } from '../../../base/maps.ts'
 import { hasMachine } from '../../../broker/partitions/internal-topics.ts'
+import { isTiered } from '../../../config/tiered-configs.ts'
 import { clusterImage } from '../../../machines/cluster/image.ts'
 import type { ClusterState } from '../../../machines/cluster/state.ts'
 import { DescribeLogs } from '../../../protocol/apis/describe-logs.ts'
@@ -35,6 +36,7 @@ export interface LogDescription extends DescribedLog {
   readonly uploadedEnd: number
   /** Whether the records to copy begin with those of a different topic, from which this one was restored. */
   readonly isRestored: boolean
+  readonly isTiered: boolean
 }
 
 export interface Fetched {
@@ -75,6 +77,10 @@ export function logsOf({ topics }: Readonly<ClusterState>): SourcePartition[] {
   return [...topics.all()].flatMap(({ name, configs }) =>
     hasMachine(name) || configs.get(restoreSourceConfig) ? [] : sourcePartitions({ topics }, name),
   )
+}
+
+export function incompleteTopics({ topics }: Readonly<ClusterState>): string[] {
+  return [...topics.all()].flatMap(({ name, configs }) => (configs.get(restoreSourceConfig) ? name : []))
 }
 
 export function sourcePartitions({ topics }: Pick<ClusterState, 'topics'>, topic: string): SourcePartition[] {
@@ -162,12 +168,13 @@ export class Source {
       for (const [at, partition] of led.entries()) {
         const row = response.partitions[at] as DescribedLog
         check(row, `partition ${nameOf(partition)}`)
-        const log = { ...row, uploadedEnd: row.startOffset, isRestored: false }
+        const configs = this.exported.state.topics.byId(partition.topicId)?.configs ?? new Map()
+        const log = { ...row, uploadedEnd: row.startOffset, isRestored: false, isTiered: isTiered(configs) }
         described.set(
           partition,
-          this.#options.includeRemote === true
-            ? withRemoteRecords(partition, log, fromOffset(partition))
-            : log,
+          this.#options.includeRemote === false
+            ? log
+            : withRemoteRecords(partition, log, fromOffset(partition)),
         )
       }
     })
@@ -248,11 +255,16 @@ function withRemoteRecords(
 ): LogDescription {
   if (log.remote === null) return log
   const { start, entries } = log.remote
+  // An entry may stand for thousands of objects, of which the copy has a part.
+  const remaining = entries.map(({ baseOffset, endOffset, bytes }) => {
+    const offsets = Math.max(0, endOffset - Math.max(baseOffset, start, fromOffset))
+    return { bytes: Math.ceil((bytes * offsets) / (endOffset - baseOffset)) }
+  })
   return {
     ...log,
     startOffset: start,
     sizeBytes: log.sizeBytes + bytesOf(entries),
-    remainingBytes: log.remainingBytes + bytesOf(entries.filter(({ endOffset }) => endOffset > fromOffset)),
+    remainingBytes: log.remainingBytes + bytesOf(remaining),
     remote: null,
     isRestored: entries.some(({ key }) => !key.includes(topicId)),
   }
@@ -279,10 +291,10 @@ const offlineCodes: readonly string[] = [
 function explainOffline(error: unknown, { includeRemote }: SourceOptions): never {
   const cause = error instanceof TimedOut ? error.cause : undefined
   if (!(cause instanceof BrokerRefused)) throw error
-  if (includeRemote === true && (cause.code === 'KAFKA_STORAGE_ERROR' || cause instanceof NothingFetched)) {
+  if (includeRemote !== false && (cause.code === 'KAFKA_STORAGE_ERROR' || cause instanceof NothingFetched)) {
     throw new BackupFailed(
       `${cause.what} cannot be read (${cause.code}): the object store is unavailable, or a disk has failed. The broker's ` +
-        'log says which. A backup without --include-remote does not read the store. Earlier backups are intact',
+        'log says which. With --no-include-remote, a backup does not read the store. Earlier backups are intact',
       { cause: error },
     )
   }

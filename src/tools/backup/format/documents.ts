@@ -69,7 +69,11 @@ const partitionCopy = Type.Object({
   /** The leader's epoch at the cut. Groups may have stored it although no record of the copy has it. */
   leaderEpoch: Type.Optional(count),
   /** The leader's state of compaction when the copy began. */
-  compaction: Type.Object({ leaderEpoch: count, cleanOffset: count }),
+  compaction: Type.Object({
+    leaderEpoch: count,
+    cleanOffset: count,
+    isTiered: Type.Optional(Type.Boolean()),
+  }),
   /** The records below `startOffset`, which are not copied. */
   remote: Type.Optional(remoteReference),
   /** Absent in the copies of releases that did not look for them. */

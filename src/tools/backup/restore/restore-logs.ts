@@ -89,6 +89,9 @@ export class LogRestorer {
       const baseOffset = batch.baseOffset(chunk, at)
       if (log.endPosition === 0) await this.#begin(log, Math.min(baseOffset, startOffset), startOffset)
       this.#fillGap(log, baseOffset)
+      // A tiered log forgets the epochs of its oldest records.
+      if (batch.leaderEpoch(chunk, at) < 0)
+        batch.setLeaderEpoch(chunk, at, Math.max(firstEpoch, log.lastEpoch))
       this.#enterEpoch(log, batch.leaderEpoch(chunk, at))
       separateIfUnmarked(chunk, at, copy)
       log.append(chunk.subarray(at, at + batch.batchSize(chunk, at)))

@@ -10,6 +10,7 @@ import { keyOf } from '../../../broker/partitions/partition-table.ts'
 import { DataDirectory } from '../../../broker/storage/data-directory.ts'
 import { restorePlanName } from '../../../broker/storage/fence.ts'
 import type { Voter } from '../../../broker/storage/identity.ts'
+import { bytesUnder } from '../../../broker/storage/kept-copies.ts'
 import type { World } from '../../../io/world.ts'
 import { FilePool } from '../../../log/files/file-pool.ts'
 import { temporarySuffix } from '../../../log/files/names.ts'
@@ -19,6 +20,7 @@ import { clusterImage } from '../../../machines/cluster/image.ts'
 import { groupsImage } from '../../../machines/groups/image.ts'
 import { skippedProducerIds } from '../../recovery/apply.ts'
 import { StoppedBroker } from '../../recovery/stopped-broker.ts'
+import { checkSpace } from '../disk-space.ts'
 import { BackupDirectory, entriesExcept } from '../format/backup-directory.ts'
 import {
   type BackupManifest,
@@ -49,6 +51,8 @@ export interface RestoreOptions {
   readonly store?: StoreAccess | undefined
   /** Restores the backup even if the store lacks some of them. */
   readonly allowMissing?: boolean | undefined
+  /** false starts even if the disk seems too small. */
+  readonly spaceCheck?: boolean | undefined
 }
 
 export interface RestoredBackup extends BackupSummary {
@@ -71,12 +75,15 @@ const planSchema = Type.Object({
 type Plan = Static<typeof planSchema>
 
 const placementName = 'original-replicas.json'
+/** Beside its records, a log has a directory and some small files, which take a block each. */
+const bytesPerLog = 8 * 4096
 
 /** @throws BackupFailed, DataFolderRefused, Faulted */
 export async function restoreBackup(options: RestoreOptions): Promise<RestoredBackup> {
   const { world, dataDir, progress } = options
   const directory = new BackupDirectory(world.disk, options.path)
   const backup = chooseBackup(directory, options.backup ?? interruptedPlan(options)?.source.backup)
+  if (options.spaceCheck !== false) checkFits(options, directory, backup)
   const [verified] = await verifyBackups(directory, [backup], progress, options.store)
   const { manifest = null, problems = [] } = verified ?? {}
   if (manifest === null || problems.length > 0) {
@@ -98,6 +105,17 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredBa
     return { ...summaryOf(manifest), newClusterId: plan.clusterId, ...restored }
   } finally {
     broker.close()
+  }
+}
+
+/** It comes before the verification, which may take hours, and which reports a damaged manifest. @throws SpaceLacking */
+function checkFits({ world, dataDir }: RestoreOptions, directory: BackupDirectory, backup: number): void {
+  try {
+    const { sizeBytes, partitions } = summaryOf(directory.manifest(backup))
+    const restoredBytes = bytesUnder(world.disk, `${dataDir}/partitions`)
+    checkSpace(world.disk, dataDir, sizeBytes + (partitions + 1) * bytesPerLog - restoredBytes)
+  } catch (error) {
+    if (!(error instanceof BackupDamaged)) throw error
   }
 }
 

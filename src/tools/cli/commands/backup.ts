@@ -5,6 +5,7 @@ import { messageOf, OutOfResources, UpgradeRequired } from '../../../base/errors
 import { storeEndpointFormat, storeUrlFormat } from '../../../config/remote-table.ts'
 import { nodeWorld } from '../../../io/node-world.ts'
 import { createBackup } from '../../backup/create/create.ts'
+import { SpaceLacking } from '../../backup/disk-space.ts'
 import { BackupDirectory } from '../../backup/format/backup-directory.ts'
 import { type BackupSummary, summaryOf } from '../../backup/format/documents.ts'
 import { BackupFailed } from '../../backup/format/errors.ts'
@@ -33,6 +34,7 @@ interface CreateFlags extends ClientFlags {
   readonly full?: boolean
   readonly includeCredentials?: boolean
   readonly includeRemote?: boolean
+  readonly spaceCheck: boolean
 }
 
 interface VerifyFlags extends StoreFlags {
@@ -43,6 +45,7 @@ interface VerifyFlags extends StoreFlags {
 
 interface RestoreFlags extends StoreFlags {
   readonly allowMissing?: boolean
+  readonly spaceCheck: boolean
   readonly dataDir: string
   readonly backup?: number
   readonly nodeId?: number
@@ -55,7 +58,7 @@ const listedProblemsMax = 20
 const dateMsMax = 8.64e15
 
 export async function runBackupCreate(dir: string, flags: CreateFlags): Promise<void> {
-  const { keep, full: isFull, includeCredentials, includeRemote } = flags
+  const { keep, full: isFull, includeCredentials, includeRemote, spaceCheck } = flags
   const path = pathOf(dir)
   checkOutsideDataDirs(path)
   const signal = interruptSignal()
@@ -72,6 +75,7 @@ export async function runBackupCreate(dir: string, flags: CreateFlags): Promise<
         isFull,
         includeCredentials,
         includeRemote,
+        spaceCheck,
       }),
     ).catch((error: unknown) => {
       throw signal.aborted ? new CommandError('interrupted: run the command again to continue') : error
@@ -134,7 +138,7 @@ async function printVerification(
 
 export async function runBackupRestore(dir: string, flags: RestoreFlags): Promise<void> {
   checkStoreFlags(flags)
-  const { backup, nodeId = 1, allowMissing } = flags
+  const { backup, nodeId = 1, allowMissing, spaceCheck } = flags
   const voters = (flags.voters ?? []).map(({ nodeId: id, host, port }) => ({ id, host, port }))
   if (voters.length > 0 && !voters.some(({ id }) => id === nodeId))
     throw new UsageError(`--voters must name the restored broker, whose --node-id is ${nodeId}`)
@@ -151,6 +155,7 @@ export async function runBackupRestore(dir: string, flags: RestoreFlags): Promis
       voters,
       store: storeAccess(nodeWorld(), flags),
       allowMissing,
+      spaceCheck,
     }),
   )
   if (flags.json === true) return await printJson(toJson(restored))
@@ -203,7 +208,7 @@ async function printValidity({ remote, createdMs }: BackupSummary): Promise<void
   await print(
     remote.validForMs === 0
       ? '  It is valid only until the first of them expires. Set lograft.remote.delete.delay.ms to keep expired objects for longer.'
-      : `  It is valid at least until ${until}, unless you delete a tiered topic, turn its tiering off, or lower lograft.remote.delete.delay.ms. Unless that is set, a full store also ends it.`,
+      : `  It is valid at least until ${until}, unless you lower lograft.remote.delete.delay.ms. Unless that is set, a full store also ends it.`,
   )
 }
 
@@ -242,6 +247,12 @@ async function withProgress<T>(work: (progress: BackupProgress) => Promise<T>): 
   } catch (error) {
     if (error instanceof OutOfResources)
       throw new CommandError(`${error.message}. Free disk space, and run the command again to continue`)
+    if (error instanceof SpaceLacking) {
+      throw new CommandError(
+        `${error.message}: about ${byteSize(error.neededBytes)} are needed, and ${byteSize(error.freeBytes)} are free. ` +
+          'Free some, or choose a larger disk. If the file system compresses or grows, pass --no-space-check',
+      )
+    }
     if (error instanceof UpgradeRequired) {
       throw new CommandError(
         `${error.subject} was written by a newer release of lograft: run \`lograft backup\` of the cluster's release, or a later one`,

@@ -14,6 +14,7 @@ export function addBackup(root: Command): void {
     new Option('--remote-url <URL>', 'the object store (default: the one that the backup names)')
   const remoteEndpoint = () =>
     new Option('--remote-endpoint <URL>', 'its S3 server (default: from AWS variables and files)')
+  const noSpaceCheck = () => new Option('--no-space-check', 'start even if the disk seems too small')
   addClientFlags(backup.command('create <DIR>'), 'reads')
     .description('Add a backup of a running cluster to a directory, copying only what is new.')
     .option(
@@ -23,7 +24,9 @@ export function addBackup(root: Command): void {
     )
     .option('--full', 'copy everything again')
     .option('--include-credentials', 'include the SCRAM credentials of users')
-    .option('--include-remote', 'copy the records in the object store, instead of referring to them')
+    .option('--include-remote', 'copy the records in the object store too (default)')
+    .option('--no-include-remote', 'only refer to them, so that the backup needs the store and expires')
+    .addOption(noSpaceCheck())
     .addHelpText(
       'after',
       `
@@ -61,6 +64,7 @@ has grown to twice the size of the log, and, with a warning, when it has lost it
     .addOption(remoteUrl())
     .addOption(remoteEndpoint())
     .option('--allow-missing', 'restore even if the object store lacks records of the backup')
+    .addOption(noSpaceCheck())
     .option('--json', 'print JSON, one value per line')
     .addHelpText(
       'after',
