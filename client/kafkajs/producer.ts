@@ -30,14 +30,12 @@ type State =
 
 export function createProducer(args: FactoryArguments<api.ProducerConfig>): api.Producer {
   const { config, session, memberships } = args
-  const {
-    idempotent = false,
-    transactionalId,
-    transactionTimeout,
-    createPartitioner = Partitioners.DefaultPartitioner,
-  } = config
+  const { transactionalId, transactionTimeout, createPartitioner = Partitioners.DefaultPartitioner } = config
   const { calls, events, policy } = session
-  check(!idempotent || policy.retries >= 1, 'An idempotent producer needs at least one retry')
+  const requiresIdempotence = Boolean(config.idempotent)
+  check(!requiresIdempotence || policy.retries >= 1, 'An idempotent producer needs at least one retry')
+  // Without retries, no message can be stored twice.
+  const isIdempotent = Boolean(config.idempotent ?? policy.retries >= 1)
   const logger = args.logger.namespace('Producer')
   const messages = new MessageSender(session, createPartitioner())
   let state: State = { name: 'disconnected' }
@@ -70,7 +68,12 @@ export function createProducer(args: FactoryArguments<api.ProducerConfig>): api.
         createTopics: session.createsTopics,
       },
       // Only brokers limit the size of a message, and the messages of one call keep their order in any case.
-      { retryTimeoutMs, duplicatesMax: policy.retries, recordBytesMax: Infinity, keepsOrder: true },
+      {
+        retryTimeoutMs,
+        duplicatesMax: policy.retries,
+        recordBytesMax: Infinity,
+        isIdempotenceOptional: !requiresIdempotence && options.transactionalId === undefined,
+      },
     )
   }
 
@@ -81,7 +84,7 @@ export function createProducer(args: FactoryArguments<api.ProducerConfig>): api.
     opened ??= {
       name: 'connected',
       cluster,
-      plain: openProducer(cluster, { idempotent: Boolean(idempotent) }),
+      plain: openProducer(cluster, isIdempotent && !requiresIdempotence ? {} : { idempotent: isIdempotent }),
       transactional: null,
       lastTransaction: null,
     }
@@ -166,10 +169,10 @@ export function createProducer(args: FactoryArguments<api.ProducerConfig>): api.
   return {
     connect,
     disconnect,
-    isIdempotent: () => idempotent,
+    isIdempotent: () => isIdempotent,
     events: producerEvents,
     on: events.on,
-    ...messages.senderFor(plainProducer, idempotent),
+    ...messages.senderFor(plainProducer, requiresIdempotence),
     transaction,
     logger: () => logger,
   }

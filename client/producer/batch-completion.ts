@@ -11,6 +11,7 @@ import type { LeaderHint } from '../connection/metadata.ts'
 import type { PartitionQueue, ProducerBatch } from './partition-queue.ts'
 import {
   failureOf,
+  isOfInvalidRecord,
   isSequenceGap,
   type PartitionProduceResponse,
   produceResponseOf,
@@ -63,24 +64,33 @@ export class BatchCompletion {
     endpoints: LeaderHint['endpoints'],
   ): void {
     const errorOf = recordErrorsOf(batch, response)
-    if (response.recordErrors.length > 0 && batch.delayed.length > 0) {
-      // Only the broker knows how long a delay may be, so the other records must not pay for a wrong one.
-      const verdict = batch.partition.sequencer.reject(batch, { kind: 'retriable', mayBeStored: false })
+    if (isOfInvalidRecord(response)) {
       const rejected = response.recordErrors.map(({ batchIndex }) => batchIndex)
-      if (verdict === 'retry') this.failRecords(batch, rejected, errorOf)
-      else this.fail(batch, errorOf)
-    } else if (response.recordErrors.length > 0) {
-      const { callBoundary, partition } = batch
-      const kind = callBoundary > 0 ? 'tooLarge' : 'final'
-      if (partition.sequencer.reject(batch, { kind, mayBeStored: false }) === 'split')
-        partition.sequencer.split(batch, batch.split(callBoundary))
-      else this.fail(batch, errorOf)
+      this.#isolateInvalid(batch, rejected, errorOf)
     } else {
       const { topic, index, inFlightNode } = batch.partition
       const hint = { ...response.currentLeader, endpoints }
       const isLeaderKnown = this.#cluster.metadata.applyLeaderHint(topic, index, inFlightNode, hint)
       this.#retryOrFailBatch(batch, errorOf(0), isLeaderKnown)
     }
+  }
+
+  /**
+   * A broker rejects a whole batch for one invalid record, so the others are sent again. If it does not name the record,
+   * the batch is halved until that is found.
+   */
+  #isolateInvalid(
+    batch: ProducerBatch,
+    rejected: readonly number[],
+    errorOf: (recordIndex: number) => KafkaError,
+  ): void {
+    const { sequencer } = batch.partition
+    const verdict = sequencer.reject(batch, { kind: 'retriable', mayBeStored: false })
+    const { middle } = batch
+    if (verdict !== 'retry' || middle === 0) this.fail(batch, errorOf)
+    else if (rejected.length === 0 || batch.format.isolatesCalls === true)
+      sequencer.split(batch, batch.split(middle))
+    else this.failRecords(batch, rejected, errorOf)
   }
 
   /** @param isLeaderKnown the broker has named its successor, so the retry needs no delay */

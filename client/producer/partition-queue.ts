@@ -81,12 +81,12 @@ export class PartitionQueue {
 
   /**
    * Takes the next batch to send it.
-   * @param current the producer id; null without idempotence
+   * @param current the producer id; null to send the batch without idempotence
    */
   take(nodeId: number, current: ProducerIdAndEpoch | null): ProducerBatch | undefined {
     const batch = this.sequencer.take(current)
     if (batch === undefined) return undefined
-    batch.seal(this.sequencer.producer)
+    batch.seal(current === null ? null : this.sequencer.producer)
     this.inFlightNode = nodeId
     this.missingSince = null
     this.lastBatchBytes = batch.sizeBytes
@@ -123,7 +123,7 @@ export interface SendFormat {
   readonly codec: Codec
   /** Replaces the built-in implementation of `codec`. */
   readonly compress?: ((records: Buffer) => Promise<Buffer>) | undefined
-  /** An invalid record fails only the records that have its callback, and not the rest of its batch. */
+  /** An invalid record also fails the records of its batch that have the same callback. */
   readonly isolatesCalls?: boolean
 }
 
@@ -296,9 +296,9 @@ export class ProducerBatch implements SequencedBatch {
     this.#complete()
   }
 
-  /** The index near the middle at which the records of another call begin; 0 if the batch fails as a whole. */
-  get callBoundary(): number {
-    if (this.format.isolatesCalls !== true) return 0
+  /** Where to split the batch in search of an invalid record; 0 if it fails as a whole. */
+  get middle(): number {
+    if (this.format.isolatesCalls !== true) return this.count >> 1
     const starts = this.#callbacks.flatMap((callback, i) => (callback === this.#callbacks[i - 1] ? [] : i))
     return starts[starts.length >> 1] ?? 0
   }
@@ -335,7 +335,8 @@ export class ProducerBatch implements SequencedBatch {
     forEachExpandedRecord(this.build(), 0, this.#builder.records, (record) => {
       const i = record.offset
       const callback = this.#callbacks[i]
-      const content = delayed.has(i) ? { ...record, isDelayed: true } : record
+      // The encoded timestamp is relative to the first record's, and inexact if that is absurdly far away.
+      const content = { ...record, timestamp: this.#timestamps[i] ?? -1, isDelayed: delayed.has(i) }
       if (callback !== undefined)
         halves[isInFirst(i) ? 0 : 1].append(content, callback, this.#indexes[i] ?? 0, this.#isMovable[i])
     })

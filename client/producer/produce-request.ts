@@ -1,8 +1,9 @@
 /** Encodes batches as a Produce request, and finds each batch in the response. */
+import { errorName } from '../../src/base/error-codes.ts'
 import { addTo } from '../../src/base/maps.ts'
 import type { Produce } from '../../src/protocol/apis/produce.ts'
 import type { RequestInput, ResponseOf } from '../../src/protocol/notation.ts'
-import { BrokerRefused, type ErrorCode, type KafkaError, refused } from '../base/errors.ts'
+import { type ErrorCode, type KafkaError, refused } from '../base/errors.ts'
 import type { ProducerBatch } from './partition-queue.ts'
 import type { Failure } from './sequencer.ts'
 
@@ -67,13 +68,17 @@ export function recordErrorsOf(
   const error = refused(response.errorCode, what, response.errorMessage)
   if (response.recordErrors.length === 0) return () => error
   const reasons = new Map(response.recordErrors.map((row) => [row.batchIndex, row.batchIndexErrorMessage]))
-  const otherRecordError = new BrokerRefused(
-    error.code as 'INVALID_RECORD',
-    what,
-    'another record of its batch was rejected',
-  )
   return (i) =>
-    reasons.has(i) ? new BrokerRefused('INVALID_RECORD', what, reasons.get(i)) : otherRecordError
+    refused(
+      response.errorCode,
+      what,
+      reasons.has(i) ? reasons.get(i) : 'another record of its batch was rejected',
+    )
+}
+
+export function isOfInvalidRecord({ errorCode, recordErrors }: PartitionProduceResponse): boolean {
+  const code = errorName(errorCode)
+  return recordErrors.length > 0 || code === 'INVALID_TIMESTAMP' || code === 'INVALID_RECORD'
 }
 
 export function failureOf({ code, retriable, mayHaveSucceeded }: KafkaError): Failure {

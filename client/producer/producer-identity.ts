@@ -5,24 +5,34 @@
 
 import { errorName } from '../../src/base/error-codes.ts'
 import { InitProducerId } from '../../src/protocol/apis/init-producer-id.ts'
-import { asKafkaError, BrokerRefused, type KafkaError, refused } from '../base/errors.ts'
+import { asKafkaError, BrokerRefused, type ErrorCode, type KafkaError, refused } from '../base/errors.ts'
 import type { Cluster } from '../connection/cluster.ts'
+import type { ProducerTuning } from './producer-settings.ts'
 import { epochMax, type ProducerIdAndEpoch } from './sequencer.ts'
 
+/** @param isRequired the application has asked for idempotence, which otherwise is only the default */
+export function waiversOf(isRequired: boolean, { isIdempotenceOptional }: ProducerTuning): ErrorCode[] {
+  if (isRequired) return []
+  // Before Kafka 2.8, a producer id needs the operation IdempotentWrite on the cluster (KIP-679).
+  return isIdempotenceOptional
+    ? ['UNSUPPORTED_VERSION', 'CLUSTER_AUTHORIZATION_FAILED']
+    : ['UNSUPPORTED_VERSION']
+}
+
 export class ProducerIdentity {
-  /** The cluster has no producer ids, and the producer continues without idempotence. */
+  /** The cluster gives it no producer id, and the producer continues without idempotence. */
   isWaived = false
   readonly #cluster: Cluster
   readonly #timeoutMs: number
-  readonly #isRequired: boolean
+  readonly #waivers: readonly ErrorCode[]
   #current: ProducerIdAndEpoch | null = null
   #isRequesting = false
 
-  /** @param isRequired the application has asked for idempotence, which otherwise is only the default */
-  constructor(cluster: Cluster, timeoutMs: number, isRequired: boolean) {
+  /** @param waivers the errors after which the producer does without an id */
+  constructor(cluster: Cluster, timeoutMs: number, waivers: readonly ErrorCode[]) {
     this.#cluster = cluster
     this.#timeoutMs = timeoutMs
-    this.#isRequired = isRequired
+    this.#waivers = waivers
   }
 
   /** What a new partition starts with; null while it must be requested. */
@@ -71,7 +81,7 @@ export class ProducerIdentity {
 
   /** Returns the error unless the producer can do without an id. */
   #waiveOrKeep(error: KafkaError): KafkaError | null {
-    if (error.code !== 'UNSUPPORTED_VERSION' || this.#isRequired || this.#current !== null) return error
+    if (!this.#waivers.includes(error.code) || this.#current !== null) return error
     this.isWaived = true
     this.#cluster.settings.logger.warn(
       { code: error.code },

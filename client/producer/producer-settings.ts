@@ -87,8 +87,11 @@ export interface ProducerTuning {
   readonly duplicatesMax: number
   /** The size of a single record. */
   readonly recordBytesMax: number
-  /** Without idempotence, a partition has one batch in flight, so that a retry cannot change the order. */
-  readonly keepsOrder: boolean
+  /**
+   * Batches may go without idempotence: those with other acks than -1, and all if the cluster denies a producer id. A
+   * partition then has one batch in flight, so that a retry cannot change the order.
+   */
+  readonly isIdempotenceOptional: boolean
 }
 
 export interface ProducerSettings
@@ -137,7 +140,7 @@ export function producerSettingsOf(
     retryTimeoutMs: Infinity,
     duplicatesMax: Infinity,
     recordBytesMax: options.requestBytesMax ?? defaults.requestBytesMax,
-    keepsOrder: false,
+    isIdempotenceOptional: false,
     acks: acks === 'all' ? -1 : acks,
     requestTimeoutMs: toInt32Timeout(options.requestTimeoutMs ?? requestTimeoutMs),
   }

@@ -14,7 +14,7 @@ import { TransactionProtocol } from '../transactions/transaction-protocol.ts'
 import { type Transform, transformBatches } from '../transactions/transform.ts'
 import { type Append, ConditionalAppend } from './conditional-append.ts'
 import type { DeliveryCallback, IndexedDeliveryCallback, SendFormat } from './partition-queue.ts'
-import { ProducerIdentity } from './producer-identity.ts'
+import { ProducerIdentity, waiversOf } from './producer-identity.ts'
 import {
   type ProducerOptions,
   type ProducerSettings,
@@ -50,7 +50,11 @@ export class Producer {
         : new TransactionProtocol(cluster, transactionalId, transactionTimeoutMs)
     const identity =
       this.#transactions ??
-      new ProducerIdentity(cluster, this.#settings.requestTimeoutMs, options.idempotent === true)
+      new ProducerIdentity(
+        cluster,
+        this.#settings.requestTimeoutMs,
+        waiversOf(options.idempotent === true, this.#settings),
+      )
     this.#accumulator = new RecordAccumulator(cluster, this.#settings, this.#scope, identity, () =>
       this.#unregisterIfIdle(),
     )
@@ -79,7 +83,7 @@ export class Producer {
 
   /**
    * Resolves when the record is acknowledged as `acks` demands. A record that the broker finds invalid, such as one
-   * without a key for a compacted topic, fails its whole batch. A rejected `deliverAt` or `delayMs` fails only its record.
+   * without a key for a compacted topic, fails alone: the others of its batch are sent again.
    * @throws KafkaError; the record is not stored unless the error's `mayHaveSucceeded` is true
    */
   send(record: ProducerRecord, options: CallOptions = {}): Promise<RecordMetadata> {

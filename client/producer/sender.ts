@@ -206,12 +206,7 @@ export class Sender {
       return Infinity
     }
     partition.setTopicId(this.#cluster.metadata.lastKnownTopic(topic)?.topicId)
-    const isWaived = this.#identity instanceof ProducerIdentity && this.#identity.isWaived
-    if (
-      this.#settings.idempotent &&
-      !isWaived &&
-      partition.sequencer.needsProducerId(this.#identity.current)
-    ) {
+    if (this.#isIdempotent(oldest) && partition.sequencer.needsProducerId(this.#identity.current)) {
       this.#requestProducerId()
       return Infinity
     }
@@ -220,12 +215,21 @@ export class Sender {
       return Infinity
     }
     // Without sequence numbers, only one batch at a time keeps the order that the default settings promise.
-    const isSerial = isWaived || (this.#settings.keepsOrder && !this.#settings.idempotent)
+    const isSerial = this.#isWaived || this.#settings.isIdempotenceOptional
     const maySend = partition.maySend(leader, isSerial ? 1 : this.#settings.inFlightMax)
     if (oldest.format.codec !== 'none') this.#compress(partition, maySend)
     if (oldest.isCompressing || !maySend) return Infinity
     addTo(ready, leader, partition)
     return Infinity
+  }
+
+  get #isWaived(): boolean {
+    return this.#identity instanceof ProducerIdentity && this.#identity.isWaived
+  }
+
+  /** A batch that not all replicas acknowledge may be lost unnoticed, which would leave a gap in the sequence numbers. */
+  #isIdempotent({ format }: ProducerBatch): boolean {
+    return this.#settings.idempotent && format.acks === -1 && !this.#isWaived
   }
 
   /** Has large batches compressed on threads; full ones before it is their turn. */
@@ -279,7 +283,7 @@ export class Sender {
         draft = { batches: [], bytes: 0 }
         drafts.push(draft)
       }
-      partition.take(nodeId, this.#identity.current)
+      partition.take(nodeId, this.#isIdempotent(batch) ? this.#identity.current : null)
       draft.batches.push(batch)
       draft.bytes += bytes
       // Moves the partition to the end of the set.

@@ -104,13 +104,13 @@ export class Sequencer<B extends SequencedBatch> {
 
   /**
    * Numbers the next batch, and counts it as in flight.
-   * @param current the producer's id; null without idempotence
+   * @param current the producer's id; null to leave the batch without a number, when no other is in flight
    */
   take(current: ProducerIdAndEpoch | null): B | undefined {
     const batch = this.next
     if (batch === undefined) return undefined
     if (current !== null && this.inFlight === 0 && !this.isPinned(batch)) this.chooseEpoch(current)
-    if (this.identity !== null && batch.sequence < 0) {
+    if (current !== null && batch.sequence < 0) {
       batch.sequence = this.nextSequence
       this.nextSequence += batch.count
     }

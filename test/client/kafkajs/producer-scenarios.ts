@@ -143,7 +143,10 @@ export const producerScenarios: Scenarios = {
       run.kafka.producer({ idempotent: true, retry: { retries: 0 } }),
     )
     const producer = await run.producer({ idempotent: true })
-    run.note('isIdempotent', [producer.isIdempotent(), (await run.producer()).isIdempotent()])
+    run.note('isIdempotent', [
+      producer.isIdempotent(),
+      (await run.producer({ idempotent: false })).isIdempotent(),
+    ])
     await run.outcome('acks 1', () => producer.send({ topic, acks: 1, messages: one('v') }))
     await run.outcome('send', () => producer.send({ topic, messages: one('v') }))
     await run.outcome('transaction', () => producer.transaction())

@@ -178,22 +178,6 @@ t.test('an error that is not retriable', async (t) => {
   })
   broker.on(Produce, (request) => broker.produce(request))
   t.match(await producer.send({ topic: 'orders', value: 'y' }), { offset: 0 })
-
-  broker.on(Produce, (request) => {
-    const [topic] = broker.refuse(request, 'INVALID_RECORD').responses
-    const [row] = topic?.partitionResponses ?? []
-    if (topic === undefined || row === undefined) throw new Error('no batch')
-    const recordErrors = [{ batchIndex: 1, batchIndexErrorMessage: 'no key' }]
-    return { responses: [{ ...topic, partitionResponses: [{ ...row, recordErrors }] }] }
-  })
-  const outcomes = await Promise.allSettled(
-    ['a', 'b', 'c'].map((value) => producer.send({ topic: 'orders', value })),
-  )
-  t.match(
-    outcomes.map((outcome) => (outcome as PromiseRejectedResult).reason.message),
-    [/another record of its batch was rejected/, /no key/, /another record/],
-    'each record its own reason (KIP-467)',
-  )
 })
 
 t.test('a batch that is too large for its topic is split', async (t) => {

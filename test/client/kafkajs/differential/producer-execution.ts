@@ -40,7 +40,7 @@ class Execution {
     this.#program = program
     this.#producer = stage.kafka.producer({
       transactionalId: 'id',
-      idempotent: program.idempotent,
+      ...(program.idempotent && { idempotent: true }),
       createPartitioner: stage.library.Partitioners[program.partitioner],
     })
   }
