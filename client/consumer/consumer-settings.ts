@@ -81,18 +81,24 @@ export interface ConsumerOptions extends HandlerOptions {
    * the first has closed or its session has ended.
    */
   readonly groupInstanceId?: string
-  /** Where to start without a committed offset: 'beginning', 'end', an offset or `{ timestamp }`. */
+  /**
+   * Where to start without a committed offset: 'beginning', 'end', an offset or `{ timestamp }`. Defaults to
+   * 'beginning' with a `groupId`, and to 'end' without one.
+   */
   readonly from?: Position
   /**
    * auto.offset.reset: where to continue when a position is outside the log, or when the topic was deleted and created
    * again. 'none' makes it an error; a timestamp stands for the first record with it or a later one (KIP-1106).
-   * Defaults to the value of `from` when that is beginning or end, else to 'none'; a topic that was created again is
-   * then read from `from`, or from the beginning if that is an offset. Records that were already fetched are delivered
+   * By default the consumer logs a warning and reads every record that remains. Only a position beyond the end follows
+   * `from`, and is an error if that is an offset or a timestamp. Records that were already fetched are delivered
    * first, unless an unclean election has removed them. If the address leads to a different cluster, such as a standby,
    * a group continues at its committed offset there, unless this option is set to 'none'.
    */
   readonly offsetReset?: 'earliest' | 'latest' | 'none' | { readonly timestamp: number }
-  /** isolation.level: 'read_committed' skips the records of aborted transactions, and waits for open ones. */
+  /**
+   * isolation.level: 'read_committed' skips the records of aborted transactions, and waits for open ones.
+   * 'read_uncommitted' delivers both.
+   */
   readonly isolation?: Isolation
   /**
    * client.rack: reads from an in-sync replica with this broker.rack, if the brokers have a replica selector. The
@@ -173,7 +179,7 @@ export interface ConsumerSettings
   /** In RE2 syntax. */
   readonly topicPattern: string | null
   readonly assignments: ConsumerOptions['assignments'] | null
-  /** False when `offsetReset` is derived from `from`. */
+  /** False when `offsetReset` is derived from `from`. It then applies only beyond the end of the log. */
   readonly hasOffsetReset: boolean
   /** For the consumers of `client.snapshots`. */
   readonly restored?: RestoredStates | undefined
@@ -193,7 +199,7 @@ export function consumerSettingsOf(
     groupInstanceId: null,
     groupProtocol: 'classic' as const,
     remoteAssignor: null,
-    isolation: 'read_uncommitted' as const,
+    isolation: 'read_committed' as const,
     rack: '',
     stopAtEnd: false,
     autoCommit: options?.groupId !== undefined,
@@ -214,7 +220,8 @@ export function consumerSettingsOf(
   checkOptions('consumer', options, [...Object.keys(defaults), ...otherOptions])
   checkTypes(defaults, options)
   checkGroupProtocol(options)
-  const { from = 'end', topics = [], assignments, rebalance = {} } = options
+  const { groupId, topics = [], assignments, rebalance = {} } = options
+  const { from = groupId == null ? 'end' : 'beginning' } = options
   for (const [name, list] of Object.entries({ topics, assignments: assignments ?? [] })) {
     if (!Array.isArray(list)) throw new InvalidArgument(`${name} must be a list, not ${describeValue(list)}`)
   }

@@ -4,8 +4,8 @@ import { asKafkaError, type KafkaError, LogTruncated, NoOffset, type Truncation 
 import type { Position } from '../base/offsets.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { ConsumerSettings } from './consumer-settings.ts'
+import { listOffsets } from './list-offsets.ts'
 import { isOfDeletedTopic, type PartitionReader } from './partition-reader.ts'
-import { describeSkipped, findSkipped, type SkippedRecords } from './skipped-records.ts'
 
 type OffsetReset = Exclude<ConsumerSettings['offsetReset'], 'none'>
 
@@ -18,22 +18,21 @@ function describePosition(position: Position): string {
   return typeof position === 'number' ? `offset ${position}` : `timestamp ${position.timestamp}`
 }
 
-/** Where to continue in a topic that was deleted and created again; null when that is an error. */
-export function startInNewTopic(reader: PartitionReader, settings: ConsumerSettings): Position | null {
-  const { offsetReset, hasOffsetReset, from } = settings
-  if (hasOffsetReset) return offsetReset === 'none' ? null : toPosition(offsetReset)
-  const first = reader.firstStart === 'committed' ? from : reader.firstStart
-  // An offset of the deleted log means nothing in the new one.
-  return typeof first === 'number' ? 'beginning' : first
-}
-
 /**
- * Where to continue in a different cluster without a committed offset. A standby has the same offsets, so its end would
- * skip the records that have arrived since `former` has stopped.
+ * Where to continue without a committed offset when the partition is another log than the one that was read; null when
+ * that is an error.
+ * @param former the reader of the partition in a former cluster; undefined when the topic was created again
  */
-export function startInNewCluster(start: Position, former: PartitionReader): Position {
-  if (start !== 'end') return start
-  return former.hasPosition ? former.processed : (former.uncommittedStart ?? start)
+export function startInOtherLog(settings: ConsumerSettings, former?: PartitionReader): Position | null {
+  const { offsetReset, hasOffsetReset, from } = settings
+  if (hasOffsetReset && offsetReset !== 'latest')
+    return offsetReset === 'none' ? null : toPosition(offsetReset)
+  if (former === undefined) return hasOffsetReset ? 'end' : 'beginning'
+  const first = former.firstStart === 'committed' ? from : former.firstStart
+  // An offset of the former log may mean nothing in this one.
+  if (!hasOffsetReset && first !== 'end') return typeof first === 'number' ? 'beginning' : first
+  // A standby has the same offsets, so its end would skip the records that have arrived since `former` has stopped.
+  return former.hasPosition ? former.processed : (former.uncommittedStart ?? 'end')
 }
 
 export interface ResetListener {
@@ -66,45 +65,44 @@ export class PositionResets {
     if (this.defers(reader)) return
     const { position, seeks, restored, soughtTo } = reader
     const from = soughtTo === null ? await restored?.restoreAgain?.(this.#cluster, position) : null
-    const offsetReset = this.#offsetResetOf(reader)
+    const needsLogStart = typeof from !== 'number' && !this.#refusesResets
     const { topic, partition } = reader
-    const skipped =
-      typeof from === 'number' || offsetReset === 'none'
-        ? null
-        : await findSkipped(
-            this.#cluster,
-            { topic, partition, offset: position },
-            toPosition(offsetReset),
-            this.#settings,
-          )
+    const [logStart] = needsLogStart
+      ? await listOffsets(this.#cluster, [{ topic, partition, at: 'beginning' }])
+      : []
     if (reader.seeks !== seeks) return
     if (typeof from === 'number') reader.startAt(from)
-    else this.outOfRange(reader, position, code, skipped)
+    else this.outOfRange(reader, position, code, logStart?.offset)
   }
 
-  #offsetResetOf(reader: PartitionReader): ConsumerSettings['offsetReset'] {
-    return reader.offsetReset ?? this.#settings.offsetReset
+  get #refusesResets(): boolean {
+    return this.#settings.hasOffsetReset && this.#settings.offsetReset === 'none'
+  }
+
+  #offsetResetOf(reader: PartitionReader, isBelowLogStart: boolean): ConsumerSettings['offsetReset'] {
+    const { hasOffsetReset, offsetReset } = this.#settings
+    if (reader.offsetReset !== null) return isBelowLogStart ? 'earliest' : reader.offsetReset
+    return isBelowLogStart && !hasOffsetReset ? 'earliest' : offsetReset
   }
 
   /** Continues from the position that `offsetReset` names, because `offset` is outside the log. */
-  outOfRange(
-    reader: PartitionReader,
-    offset: number,
-    code: string,
-    skipped: SkippedRecords | null = null,
-  ): void {
+  outOfRange(reader: PartitionReader, offset: number, code: string, logStart = 0): void {
     if (this.defers(reader)) return
-    const offsetReset = this.#offsetResetOf(reader)
+    // This counts offsets, which transaction markers and compacted records have too.
+    const deleted = logStart - offset
+    const offsetReset = this.#offsetResetOf(reader, deleted > 0)
     const what = `offset ${offset} of ${reader.name} is out of range`
     if (offsetReset === 'none') {
       this.#listener.failed(new NoOffset(`${what}: retention has deleted it, or it was never written`))
       return
     }
+    const { topic, partition } = reader
     const position = toPosition(offsetReset)
-    const cost = skipped === null ? '' : `: ${describeSkipped(reader, skipped, this.#settings.groupId)}`
+    const loss =
+      deleted > 0 ? `: ${deleted} ${deleted === 1 ? 'record was' : 'records were'} deleted unread` : ''
     this.#cluster.settings.logger.warn(
-      { code, topic: reader.topic, partition: reader.partition, position: offset, ...skipped },
-      `consumer: ${what}, so it continues from ${describePosition(position)} (offsetReset)${cost}`,
+      { code, topic, partition, position: offset, ...(deleted > 0 && { logStart, deleted }) },
+      `consumer: ${what}, so it continues from ${describePosition(position)} (offsetReset)${loss}`,
     )
     reader.seek(position)
   }
@@ -123,15 +121,14 @@ export class PositionResets {
       const what = hasSwitched
         ? `topic ${reader.topic} is now served by a different cluster, ${metadata.clusterId}`
         : `topic ${reader.topic} was deleted and created again`
-      const start = startInNewTopic(reader, this.#settings)
-      if (start === null) {
+      const position = startInOtherLog(this.#settings, hasSwitched ? reader : undefined)
+      if (position === null) {
         const owner = hasSwitched ? 'former cluster' : 'deleted topic'
         this.#listener.failed(
           new NoOffset(`${what}, so the position in ${reader.name} belongs to the ${owner}`),
         )
         return false
       }
-      const position = hasSwitched ? startInNewCluster(start, reader) : start
       const usesCommit = hasSwitched && this.#settings.groupId !== null && reader.firstStart === 'committed'
       const where = `${usesCommit ? 'the committed offset, or else from ' : ''}${describePosition(position)}`
       settings.logger.warn(

@@ -5,7 +5,7 @@
 import type { Metadata } from '../connection/metadata.ts'
 import type { ConsumerSettings } from './consumer-settings.ts'
 import { isOfDeletedTopic, type PartitionReader } from './partition-reader.ts'
-import { startInNewCluster, startInNewTopic } from './position-resets.ts'
+import { startInOtherLog } from './position-resets.ts'
 
 export class RevokedReaders {
   readonly #metadata: Metadata
@@ -61,11 +61,11 @@ export class RevokedReaders {
     const before = this.#everRevoked.get(reader.name) ?? null
     const present = this.#metadata.cachedTopic(reader.topic)?.topicId
     if (before === null || present === undefined || present === before) return
-    const start = startInNewTopic(reader, this.#settings)
     const former = this.#metadata.isOfFormerCluster(before) ? this.#undecided.get(reader.name) : undefined
+    const start = startInOtherLog(this.#settings, former)
     // The fetcher then finds a position in a deleted topic, and fails.
     if (start === null) reader.topicId = before
-    else reader.uncommittedStart = former === undefined ? start : startInNewCluster(start, former)
+    else reader.uncommittedStart = start
   }
 
   #inherit(reader: PartitionReader, former: PartitionReader): void {

@@ -1,6 +1,6 @@
 /** A position that is no longer in the log is reset only after the records before it have been processed. */
 import t from 'tap'
-import type { Truncation } from '../../../client/client.ts'
+import type { ConsumerOptions, Truncation } from '../../../client/client.ts'
 import { OffsetCommit } from '../../../src/protocol/apis/offset-commit.ts'
 import { OffsetForLeaderEpoch } from '../../../src/protocol/apis/offset-for-leader-epoch.ts'
 import { until } from '../../support/until.ts'
@@ -96,26 +96,32 @@ t.test('an offset after a gap is committed with an epoch that reaches it', async
   t.match(commits, [{ committedOffset: 2, committedLeaderEpoch: 3 }])
 })
 
-t.test('an overtaken group is told how many retained records it skips, and how to read them', async (t) => {
-  await simulated({}, async ({ client, logged, send }) => {
-    await send(103)
-    const reset = (groupId: string, to: number) =>
-      client.admin().resetOffsets(groupId, { topics: ['jobs'], to })
-    await reset('the bill', 1)
-    await reset('audit', 2)
-    await client.admin().deleteRecords([{ topic: 'jobs', partition: 0, before: 3 }])
-    const read = async (groupId: string, options = {}) => {
-      await using consumer = client.consumer({ topics: ['jobs'], groupId, stopAtEnd: true, ...options })
-      let count = 0
-      for await (const _ of consumer) count++
-      return count
-    }
-    t.equal(await read('the bill'), 0)
-    t.match(logged.at(-1), /2 records were deleted unread, and it SKIPS 100 records/)
-    t.match(logged.at(-1), "lograft group reset-offsets 'the bill' --topic jobs:0 --to 3")
-    await reset('the bill', 3)
-    t.equal(await read('the bill'), 100)
-    t.equal(await read('audit', { offsetReset: 'earliest' }), 100)
-    t.match(logged.at(-1), /\(offsetReset\): 1 record was deleted unread$/)
-  })
-})
+t.test(
+  'an overtaken group reads the records that remain, whatever `from` is, and is told of the others',
+  async (t) => {
+    await simulated({}, async ({ client, logged, send }) => {
+      await send(103)
+      const cases: [Partial<ConsumerOptions>, number][] = [
+        [{}, 100],
+        [{ from: 'end' }, 100],
+        [{ from: 50 }, 100],
+        [{ from: { timestamp: 0 } }, 100],
+        [{ offsetReset: 'latest' }, 0],
+      ]
+      for (const i of cases.keys()) await client.admin().resetOffsets(`g${i}`, { topics: ['jobs'], to: 1 })
+      await client.admin().deleteRecords([{ topic: 'jobs', partition: 0, before: 3 }])
+      for (const [i, [options, expected]] of cases.entries()) {
+        await using consumer = client.consumer({
+          topics: ['jobs'],
+          groupId: `g${i}`,
+          stopAtEnd: true,
+          ...options,
+        })
+        let count = 0
+        for await (const _ of consumer) count++
+        t.equal(count, expected, JSON.stringify(options))
+        t.match(logged[i], /\(offsetReset\): 2 records were deleted unread$/)
+      }
+    })
+  },
+)

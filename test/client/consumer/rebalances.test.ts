@@ -14,7 +14,14 @@ async function group(t: Test, options: Partial<ConsumerOptions> = {}) {
   const cluster = await clusterFor(t, { topics: [{ name: 'orders', partitions: 2 }] })
   const client = clientFor(t, cluster)
   const join = (others: Partial<ConsumerOptions> = {}) =>
-    client.consumer({ topics: ['orders'], groupId: 'g', heartbeatIntervalMs: 10, ...options, ...others })
+    client.consumer({
+      topics: ['orders'],
+      groupId: 'g',
+      from: 'end',
+      heartbeatIntervalMs: 10,
+      ...options,
+      ...others,
+    })
   let assignments = 0
   const consumer = join({ rebalance: { assigned: () => void assignments++ } })
   const producer = client.producer()

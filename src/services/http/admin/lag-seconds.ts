@@ -32,6 +32,8 @@ export async function lagSecondsOf(
       const consumer = caller.client.consumer({
         assignments: [{ topic, partition, from: committed }],
         offsetReset: 'earliest',
+        // Lag counts every offset up to the high watermark.
+        isolation: 'read_uncommitted',
         stopAtEnd: true,
         partitionBytesMax: 1,
         signal,

@@ -67,6 +67,8 @@ export async function endToEnd(client: Client, options: LoadOptions): Promise<Wo
   )
   const consumer = client.consumer({
     assignments: ends.map(({ topic, partition, offset }) => ({ topic, partition, from: offset })),
+    // Another producer's open transaction would add to the measured latency.
+    isolation: 'read_uncommitted',
   })
   const load = await Load.prepare(client, options)
   const { meter } = load
