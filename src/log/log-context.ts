@@ -33,8 +33,8 @@ export interface LogContext extends LogFiles {
   readonly listsSegments?: (() => boolean) | undefined
   /** See `OpenLogOptions.allowsHoles`. */
   readonly allowsHoles?: boolean | undefined
-  /** See `OpenLogOptions.acknowledgesAlone`. */
-  readonly acknowledgesAlone?: boolean | undefined
+  /** See `OpenLogOptions.isReplicated`. */
+  readonly isReplicated?: boolean | undefined
   /** The broker's free disk space. Without it the disk is assumed to have space. */
   readonly space?: SharedSpace | undefined
   /** The purpose for which batches are written. */

@@ -64,8 +64,11 @@ export interface OpenLogOptions {
   readonly listsSegments?: () => boolean
   /** Whether the log may open with damaged batches, because it has peers that can supply them. */
   readonly allowsHoles?: boolean | undefined
-  /** Whether no peer needs to have the last writes. A start then truncates what it would in an only replica. */
-  readonly acknowledgesAlone?: boolean | undefined
+  /**
+   * Whether peers have the acknowledged writes too. Corrupt batches above the recovery point that cannot become a hole
+   * are then truncated as a doubtful tail, instead of refused.
+   */
+  readonly isReplicated?: boolean | undefined
   /** Saves a tail that may hold acknowledged batches before recovery truncates it. */
   readonly tailKeeper?: TailKeeper | undefined
   readonly settings: face.LogSettings
@@ -109,7 +112,7 @@ export async function openLog(options: OpenLogOptions): Promise<face.Log> {
     random: world.random,
     allowsPlaceholder: options.allowsPlaceholder,
     allowsHoles: options.allowsHoles,
-    acknowledgesAlone: options.acknowledgesAlone,
+    isReplicated: options.isReplicated,
     listsSegments: options.listsSegments,
     space: options.space,
     purpose: options.purpose ?? 'progress',

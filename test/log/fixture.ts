@@ -46,10 +46,13 @@ export class Bench {
   buffers: BufferPool | undefined
   space: SharedSpace | undefined
   allowsHoles = false
+  readonly isReplicated: boolean
 
   constructor(
     options: SimDiskOptions & {
       seed?: number
+      /** If false, a power loss leaves no garbage in segments, because to an only replica that is corruption. */
+      isReplicated?: boolean
       settings?: Partial<LogSettings>
       openMax?: number
       warmBytes?: number
@@ -57,7 +60,9 @@ export class Bench {
       threadPoolWriteBytesMin?: number
     } = {},
   ) {
-    this.disk = new SimDisk({ clock: this.clock, canLosePower: true, ...options })
+    this.isReplicated = options.isReplicated ?? true
+    const mayGarble = (path: string) => this.isReplicated || !path.endsWith('.log')
+    this.disk = new SimDisk({ clock: this.clock, canLosePower: true, mayGarble, ...options })
     this.mount = this.disk.mount()
     this.mount.mkdir(directory)
     this.disk.syncAll()
@@ -101,7 +106,7 @@ export class Bench {
 export function openOn(
   disk: Disk,
   bench: Pick<Bench, 'clock' | 'settings' | 'files' | 'events' | 'warmBytes'> &
-    Partial<Pick<Bench, 'memory' | 'buffers' | 'space' | 'allowsHoles'>> & {
+    Partial<Pick<Bench, 'memory' | 'buffers' | 'space' | 'allowsHoles' | 'isReplicated'>> & {
       pageCache?: PageCache
       tailKeeper?: TailKeeper
     },
@@ -113,6 +118,7 @@ export function openOn(
     settings: bench.settings,
     files: bench.files,
     allowsHoles: bench.allowsHoles,
+    isReplicated: bench.isReplicated ?? true,
     tailKeeper: bench.tailKeeper,
     listsSegments: () => true,
     onEvent: (event) => bench.events.push(event),

@@ -24,10 +24,11 @@ class Script {
   isOff = false
 
   /** @param powerOffAt the disk operation at which the power is lost */
-  constructor(seed: number, powerOffAt: number) {
+  constructor(seed: number, powerOffAt: number, isReplicated = true) {
     this.off = this.#newOff()
     this.bench = new Bench({
       seed,
+      isReplicated,
       openMax: 6,
       onOperation: (operation) => {
         if (reads.has(operation.kind) || ++this.#operations !== this.#powerOffAt) return undefined
@@ -386,15 +387,20 @@ async function run(script: (s: Script) => Promise<void>, s: Script): Promise<num
 
 for (const [name, script] of Object.entries(scripts)) {
   t.test(name, async (t) => {
+    // Only a leader makes a log truncate, so an only replica never has old batches among the pages of new ones.
+    const needsPeers = /\.truncate\(/.test(String(script))
     const total = await run(script, new Script(1, Number.POSITIVE_INFINITY))
     const seeds = Number(process.env.LOG_CRASH_SEEDS ?? (isLongRun ? 10 : 1))
     const failures: string[] = []
     for (let at = 1; at <= total + 1; at++) {
       for (let seed = 0; seed < seeds; seed++) {
-        const s = new Script(seed * 1000 + at, at)
-        await run(script, s)
-        const problem = await s.recover().catch((error: unknown) => (error as Error).stack ?? String(error))
-        if (problem !== null) failures.push(`at ${at} of ${total}, seed ${seed}: ${problem}`)
+        for (const isReplicated of needsPeers ? [true] : [true, false]) {
+          const s = new Script(seed * 1000 + at, at, isReplicated)
+          await run(script, s)
+          const problem = await s.recover().catch((error: unknown) => (error as Error).stack ?? String(error))
+          if (problem !== null)
+            failures.push(`at ${at} of ${total}, seed ${seed}, peers ${isReplicated}: ${problem}`)
+        }
       }
     }
     t.same(failures.slice(0, 3), [], `${total} points, ${seeds} losses of power each`)

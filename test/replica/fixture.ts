@@ -110,7 +110,7 @@ export class Broker {
     const world = { disk, clock: this.clock }
     const settings = { ...logSettings, threadPoolWriteBytesMin: this.threadPoolWriteBytesMin }
     const files = this.#files
-    const log = await openLog({ world, directory: `/data/${name}`, settings, files })
+    const log = await openLog({ world, directory: `/data/${name}`, settings, files, isReplicated: true })
     await disk.syncFolder('/data')
     return log
   }

@@ -60,6 +60,7 @@ export class Cluster extends Machines<VirtualClock> {
     return {
       voters: plan.voters,
       objectStore: this.store?.of(nodeId),
+      isReplicated: (directory) => stateChecker.isReplicated(nodeId, directory),
       settings: {
         ...plan.settings,
         ...settingsFor(plan),

@@ -135,6 +135,9 @@ async function open(options: ClusterLogOptions): Promise<ClusterLog> {
     isFounder: true,
     diskOf: (id) => image.brokers.get(id)?.diskId ?? '',
     isOnlyReplica: isOnlyController(dataDirectory),
+    // A broker that has founded its cluster alone stores a vote once other controllers have joined.
+    isReplicated:
+      !isOnlyController(dataDirectory) || dataDirectory.standings.requiredFiles(clusterLogName).has('vote'),
     settings: clusterLogSettings(settings),
     hasMachine: true,
     announcesEachCommit: true,

@@ -98,8 +98,8 @@ export interface ReplicaOptions {
   readonly purpose?: WritePurpose
   /** See `OpenLogOptions`. */
   readonly allowsHoles?: boolean
-  /** See `OpenLogOptions.acknowledgesAlone`. */
-  readonly acknowledgesAlone?: boolean
+  /** See `OpenLogOptions.isReplicated`. */
+  readonly isReplicated?: boolean
   /** Replaces the voters of the log before the replica opens. */
   readonly forced?: ForcedVoters | undefined
 }
@@ -108,7 +108,7 @@ export type ReplicaName = Pick<ReplicaOptions, 'name' | 'title' | 'member'>
 
 type LogOptions = Pick<
   ReplicaOptions,
-  'name' | 'member' | 'settings' | 'purpose' | 'allowsHoles' | 'acknowledgesAlone'
+  'name' | 'member' | 'settings' | 'purpose' | 'allowsHoles' | 'isReplicated'
 >
 
 export class LocalReplicas {
@@ -429,7 +429,7 @@ export class LocalReplicas {
       space,
       purpose: options.purpose,
       allowsHoles: options.allowsHoles,
-      acknowledgesAlone: options.acknowledgesAlone,
+      isReplicated: options.isReplicated,
       tailKeeper: new DoubtfulTailKeeper(this.#options, directoryFor(options), name === clusterLogName),
       listsSegments: () => this.#options.dataDirectory.storedFeatureLevel >= featureLevels.segmentLists,
       appendTime,

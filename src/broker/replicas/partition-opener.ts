@@ -148,7 +148,7 @@ export class PartitionOpener {
       hasSnapshots: settings.keepsSnapshots || isSnapshotsTopic(topic.name),
       allowsHoles: holders.length > 1,
       // The only survivor of a recovery continues before the other replicas are copied.
-      acknowledgesAlone: holders.filter((broker) => memberOn(givenUp, broker) === undefined).length === 1,
+      isReplicated: holders.filter((broker) => memberOn(givenUp, broker) === undefined).length > 1,
       // Decide whether an operator's `discard` is unsafe. It is safe during a move between two members: an election
       // needs both votes, and a member that has records never votes for a candidate with an empty log.
       areVotersUncertain:

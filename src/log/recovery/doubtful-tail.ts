@@ -3,16 +3,11 @@
  * synced, so never acknowledged. Any other bad tail is either a write whose sectors landed out of order, or damage, and
  * the bytes cannot tell which. @see docs/internals/repair.md
  */
-import { crc32c } from '../../base/crc32c.ts'
 import { sumOf } from '../../base/sum.ts'
-import type { Disk, File } from '../../io/world.ts'
-import * as batch from '../../records/batch.ts'
-import { readAroundBadSectorsAsync } from '../files/bad-sectors.ts'
+import type { Disk } from '../../io/world.ts'
 import { logNameOf, segmentPath } from '../files/names.ts'
 import type { LogFiles } from '../log-context.ts'
-import { beginsBatch, headerAt, placeAfter } from '../segment/batch-runs.ts'
-import { nextIntactBatch } from '../segment/holes.ts'
-import type { OffsetPosition } from '../segment/segment.ts'
+import { beginsBatch } from '../segment/batch-runs.ts'
 import type { ControlEntries } from '../state/control-entries.ts'
 import type { WalRecords } from '../wal/replay.ts'
 import type { WalFiles } from '../wal/wal-files.ts'
@@ -20,7 +15,7 @@ import type { SegmentFile } from './dump.ts'
 import type { InspectedSegment, LogBounds } from './inspection.ts'
 import type { CheckResult } from './segment-checker.ts'
 import { strandedSegments, type TailFile, type TailSegment, tailSegments } from './tail-segments.ts'
-import { sectorBytes } from './torn-writes.ts'
+import { endOfWrittenBytes, isUnfinishedWrite } from './torn-writes.ts'
 import { type FlawFacts, verdictOn } from './verdict.ts'
 
 export interface DoubtfulTail {
@@ -46,8 +41,6 @@ export interface TailKeeper {
   /** Called after `keep` if the write-ahead log has restored the whole tail. @throws Faulted */
   release(): Promise<void>
 }
-
-const windowBytes = 65_536
 
 /** @throws Faulted */
 export async function findDoubtfulTail(
@@ -150,54 +143,4 @@ export async function hasDoubtfulTail(
   } finally {
     file.close()
   }
-}
-
-/** Whether the file, or its written sectors, end inside the batch at `from`. */
-async function isUnfinishedWrite(
-  file: File,
-  from: OffsetPosition,
-  written: number,
-  fileSize: number,
-): Promise<boolean> {
-  if (written - from.position <= batch.batchHeaderSize) return true
-  const end = await placeAfter(file, from)
-  const sectorEnd = Math.min(fileSize, Math.ceil(written / sectorBytes) * sectorBytes)
-  if (end === null || end.position <= sectorEnd) return false
-  // A damaged length also points beyond the written bytes.
-  if (await hasChecksumOfHeader(file, from.position, written, fileSize)) return false
-  return (await nextIntactBatch(file, from, { fileSize, endOffset: Infinity })) === null
-}
-
-/** Returns the position after the last byte that is not zero; `from` if there is none. */
-async function endOfWrittenBytes(file: File, from: number, to: number): Promise<number> {
-  for (let end = to; end > from; end -= windowBytes) {
-    const window = Buffer.alloc(Math.min(windowBytes, end - from))
-    await readAroundBadSectorsAsync(file, window, end - window.length)
-    const last = window.findLastIndex((byte) => byte !== 0)
-    if (last >= 0) return end - window.length + last + 1
-  }
-  return from
-}
-
-/**
- * Whether the bytes [from, written) are one complete batch, whatever length its header states. A batch may end in
- * zeros, which look like preallocated ones, so each end within a window of them is tried.
- */
-async function hasChecksumOfHeader(
-  file: File,
-  from: number,
-  written: number,
-  fileSize: number,
-): Promise<boolean> {
-  const stated = batch.crc(await headerAt(file, from), 0)
-  let crc = 0
-  for (let position = from + batch.checksummedFrom; position < written; position += windowBytes) {
-    const window = Buffer.alloc(Math.min(windowBytes, written - position))
-    await readAroundBadSectorsAsync(file, window, position)
-    crc = crc32c(window, crc)
-  }
-  const zero = Buffer.alloc(1)
-  for (let left = Math.min(windowBytes, fileSize - written); left > 0 && crc !== stated; left--)
-    crc = crc32c(zero, crc)
-  return crc === stated
 }

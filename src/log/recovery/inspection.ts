@@ -11,7 +11,7 @@ import { type Readable, type ScanOptions, type ScanProblem, scanFile } from '../
 import { type Hole, holeStub, type OffsetPosition } from '../segment/segment.ts'
 import { relativeOffsetMax } from '../segment/segment-index.ts'
 import type { BatchRun, SegmentFile } from './dump.ts'
-import { endOfLastBatch, hasEmptySector } from './torn-writes.ts'
+import { endOfLastBatch, hasUnwrittenSector, isTornToEnd } from './torn-writes.ts'
 import type { FlawFacts, FlawKind, Zone } from './verdict.ts'
 
 /** What the log's other files say about its segments. */
@@ -101,11 +101,13 @@ async function flawAt(
     const to = next ?? syncedEnd ?? (lacksOffsets ? await endAtRecoveryPoint(file, from, bounds) : null)
     return flaw(problem.reason === 'unreadable' ? 'unreadable' : 'corrupt', to)
   }
-  if (!lacksOffsets || problem.reason === 'zeros' || from.offset < baseOffset || next?.isAssumed)
-    return flaw('torn', next)
+  if (!lacksOffsets || from.offset < baseOffset) return flaw('torn', next)
   const to = next ?? (await endOfLastBatch(file, from, bounds))
-  const isComplete = to !== null && !(await hasEmptySector(file, from.position, to.position))
-  return isComplete ? flaw('corrupt', to) : flaw('torn', next)
+  const isTorn =
+    to === null
+      ? await isTornToEnd(file, from, problem, fileSize)
+      : await hasUnwrittenSector(file, from, to.position)
+  return isTorn ? flaw('torn', next) : flaw('corrupt', to)
 }
 
 async function isStub(file: Readable, from: OffsetPosition, fileSize: number): Promise<boolean> {

@@ -75,8 +75,9 @@ export async function recover(
   tailKeeper?: TailKeeper,
   mayFillHoles = true,
 ): Promise<Recovered> {
-  const { disk, files, directory, settings } = context
+  const { disk, files, directory, settings, isReplicated = false } = context
   const isInWal = walFiles?.isHeldBy(names.logNameOf(directory)) === true
+  const mayRestore = isInWal && mayFillHoles
   const fileNames = await completeSwaps(context, listOrCreate(context))
   const state = inspectState(context, fileNames, wasSynced)
   for (const flaw of state.flaws) followVerdict(context, flaw)
@@ -106,7 +107,7 @@ export async function recover(
     storedAppendMs: recoveryPoint?.storedAppendMs ?? null,
     clean,
     listed: clean === null && fileNames.includes(names.segmentListName) ? readSegmentList(context) : [],
-    verdictOn: (flaw) => verdictFor(context, flaw),
+    verdictOn: (flaw) => verdictFor(context, flaw, isReplicated || mayRestore),
     producers,
     snapshots,
   })
@@ -127,9 +128,11 @@ export async function recover(
   }
 
   // The write-ahead log may have the last intact copy of a damaged batch, and drops it once the log is open.
-  const written = isInWal && mayFillHoles ? await walFiles.recordsOf(names.logNameOf(directory)) : []
+  const written = mayRestore ? await walFiles.recordsOf(names.logNameOf(directory)) : []
   const checkedLog = { segments: checked.segments, controlEntries, bounds, scannedFrom: from }
-  if (isInWal && (await mayHaveOnlyCopy(context, checkedLog, written))) {
+  // An only replica must not lose a corrupt tail, so the next attempt refuses whatever is left of it.
+  const restoresTail = mayRestore && !isReplicated && isCorruptTail(checked.segments.at(-1)?.flaw)
+  if (restoresTail || (isInWal && (await mayHaveOnlyCopy(context, checkedLog, written)))) {
     files.releaseDirectory(directory)
     context.producerMemory?.release(directory)
     await fillHoles({ ...context, walFiles }, end, context.allowsHoles).catch((error: unknown) => {
@@ -181,9 +184,13 @@ export async function recover(
   return Object.assign(recovered, { scanned, obsolete })
 }
 
-function verdictFor({ allowsHoles, acknowledgesAlone }: LogContext, flaw: FlawFacts): FlawVerdict {
-  const alone = verdictOn(flaw, false)
-  return acknowledgesAlone === true && alone === 'truncate' ? alone : verdictOn(flaw, allowsHoles === true)
+const isCorruptTail = (flaw?: FlawFacts | null): boolean =>
+  flaw?.kind === 'corrupt' && flaw.zone === 'unsynced'
+
+/** @param hasCopy whether a peer or the write-ahead log may supply what a truncation removes */
+function verdictFor({ allowsHoles }: LogContext, flaw: FlawFacts, hasCopy = false): FlawVerdict {
+  const verdict = verdictOn(flaw, allowsHoles === true)
+  return verdict === 'refuse' && hasCopy && isCorruptTail(flaw) ? 'truncate' : verdict
 }
 
 /** Refuses the log, or reports a file that it writes again. `repair` truncates a torn one. @throws Faulted 'bytes' */

@@ -105,7 +105,8 @@ class Salvage {
     const inSegments = segments.flatMap((segment) => segment.runs)
     const staged = await this.#restore.stage(written, this.#restore.stranded(written, inSegments))
     const intact = [...inSegments, ...staged].sort((a, b) => a.from - b.from)
-    const knownEnd = Math.max(this.#knownEnd(intact), lastWrittenEnd(written))
+    const corruptEnd = segments.at(-1)?.corruptEnd ?? 0
+    const knownEnd = Math.max(this.#knownEnd(intact), lastWrittenEnd(written), corruptEnd)
     const { kept, end } = hasMachine
       ? this.#keptForMachine(intact)
       : { kept: this.#aboveUploadedGaps(intact), end: Math.max(knownEnd, endOffsetMin) }

@@ -30,6 +30,8 @@ export interface SurveyedSegment extends SegmentWithStrays {
   readonly runs: readonly IntactRun[]
   /** Whether it has bytes other than intact batches and preallocated zeros. */
   readonly isCorrupt: boolean
+  /** The offset that its corrupt batches above the recovery point reach at least; they may have been acknowledged. */
+  readonly corruptEnd?: number
 }
 
 export interface SurveyOptions extends Pick<LogContext, 'files'> {
@@ -101,6 +103,13 @@ export class Survey {
           lastCrc,
         })),
       isCorrupt: flaws.some(({ kind }) => kind !== 'missing'),
+      corruptEnd: flaws
+        .filter(({ kind, zone }) => kind === 'corrupt' && zone === 'unsynced')
+        .reduce(
+          (end, { isBounded, from, to }) =>
+            Math.max(end, isBounded && to !== null ? to.offset : from.offset + 1),
+          0,
+        ),
     }
   }
 

@@ -62,7 +62,8 @@ const table: readonly Row[] = [
   ['stray',        'synced',   true,    'rebuild',  'rebuild'],
   [_,              'synced',   true,    'refuse',   'patch'],
   ['unreadable',   'unsynced', true,    'refuse',   'patch'],
-  ['corrupt',      'unsynced', true,    'truncate', 'patch'],
+  ['corrupt',      'unsynced', true,    'refuse',   'patch'],
+  ['corrupt',      'unsynced', false,   'refuse',   'truncate'],
   ['torn',         'unsynced', _,       'truncate', 'truncate'],
   ['missing',      'unsynced', _,       'truncate', 'truncate'],
 ]

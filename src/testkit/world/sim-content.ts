@@ -122,12 +122,12 @@ export class SimContent {
   }
 
   /** The power fails: a random part of the pending changes reaches the disk. */
-  losePower(random: SeededRandom): void {
+  losePower(random: SeededRandom, mayGarble: boolean): void {
     if (this.#pending.length > 0) {
       const kind = random.below(4)
       if (kind === 0) this.#keepPrefix(random, this.#pending.length)
       else if (kind === 1) this.#keepPrefix(random, random.below(this.#pending.length + 1))
-      else if (kind === 2) this.#keepPages(random)
+      else if (kind === 2) this.#keepPages(random, mayGarble)
       this.#pending = []
     }
     this.#current = this.#durable.copy()
@@ -152,7 +152,7 @@ export class SimContent {
     if (size > 0) this.#durable.write(torn.bytes.subarray(0, size), torn.position)
   }
 
-  #keepPages(random: SeededRandom): void {
+  #keepPages(random: SeededRandom, mayGarble: boolean): void {
     for (const change of this.#pending) {
       if (change.kind === 'truncate') {
         if (random.chance(0.5)) this.#durable.truncate(change.size)
@@ -162,13 +162,13 @@ export class SimContent {
       while (at < change.bytes.length) {
         const position = change.position + at
         const size = Math.min(pageSize - (position % pageSize), change.bytes.length - at)
-        this.#keepPage(random, change.bytes.subarray(at, at + size), position)
+        this.#keepPage(random, change.bytes.subarray(at, at + size), position, mayGarble)
         at += size
       }
     }
   }
 
-  #keepPage(random: SeededRandom, bytes: Buffer, position: number): void {
+  #keepPage(random: SeededRandom, bytes: Buffer, position: number, mayGarble: boolean): void {
     const fate = random.below(6)
     if (fate < 3) this.#durable.write(bytes, position)
     const grown = position + bytes.length - Math.max(position, this.#durable.size)
@@ -176,6 +176,7 @@ export class SimContent {
     // The new size reached the disk and the data did not: the page holds zeros, or what its blocks held
     // before.
     const filling = fate === 4 ? Buffer.alloc(grown) : random.bytes(grown)
+    if (!mayGarble) filling.fill(0)
     this.#durable.write(filling, position + bytes.length - grown)
   }
 }

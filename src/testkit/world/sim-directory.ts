@@ -78,13 +78,14 @@ export class SimDirectory {
     }
   }
 
-  losePower(random: SeededRandom): void {
+  losePower(random: SeededRandom, mayGarble: (path: string) => boolean, path = ''): void {
     for (const change of this.#pending) if (random.chance(0.5)) SimDirectory.makeDurable(change)
     this.#pending = []
     this.#entries.clear()
     for (const [name, node] of this.#durable) {
       this.#entries.set(name, node)
-      node.losePower(random)
+      if (node instanceof SimDirectory) node.losePower(random, mayGarble, `${path}/${name}`)
+      else node.losePower(random, mayGarble(`${path}/${name}`))
     }
   }
 

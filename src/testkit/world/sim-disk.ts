@@ -50,6 +50,8 @@ export interface SimDiskOptions {
   readonly clock?: Pick<Clock, 'now'>
   /** Whether `losePower` will be called, which costs a copy of every write. */
   readonly canLosePower?: boolean
+  /** Whether a power loss may leave garbage instead of zeros in the unwritten pages of a file. By default it may. */
+  readonly mayGarble?: (path: string) => boolean
   /** Receives each write when it becomes durable. The disk tracks durability only with `canLosePower`. */
   readonly onDurable?: WriteListener | undefined
   readonly capacityBytes?: number
@@ -112,7 +114,7 @@ export class SimDisk {
   losePower(random: SeededRandom): void {
     assert(this.#options.canLosePower === true, 'the disk was made to lose power')
     this.kill()
-    this.#root.losePower(random)
+    this.#root.losePower(random, this.#options.mayGarble ?? (() => true))
   }
 
   /** Simulates other programs that fill the disk until `leftBytes` are free. null removes their files. */

@@ -98,6 +98,7 @@ export class StoppedBroker {
       directory,
       files,
       allowsHoles,
+      isReplicated: allowsHoles || standings.requiredFiles(name).has('vote'),
       tailKeeper: new DoubtfulTailKeeper(
         { world, files, dataDirectory: this.directory, onEvent: this.onDoubtfulTail },
         name,

@@ -13,9 +13,9 @@ const all = ['a', ...recent].map((value, offset) => `${offset} ${value}`)
 
 /**
  * Leaves all brokers stopped. Only the first two have the recent records, and their recovery points lie before them, as
- * after a power loss. Broker 1 has a sector of zeros in the first of those records.
+ * after a power loss.
  */
-async function loseSector(cluster: SimulatedCluster): Promise<string> {
+async function stopBeforeRecoveryPoint(cluster: SimulatedCluster): Promise<string> {
   const holders = cluster.ids.slice(0, 2)
   await cluster.start()
   const directory = await cluster.createTopic('orders', cluster.ids.length)
@@ -30,6 +30,12 @@ async function loseSector(cluster: SimulatedCluster): Promise<string> {
     await cluster.remove(id, `${directory}/clean`, `${directory}/watermark`)
     cluster.write(id, `${directory}/barrier`, before[at]!.get(`${directory}/barrier`)!)
   }
+  return directory
+}
+
+/** As `stopBeforeRecoveryPoint`, and broker 1 has a sector of zeros in the first of the recent records. */
+async function loseSector(cluster: SimulatedCluster): Promise<string> {
+  const directory = await stopBeforeRecoveryPoint(cluster)
   const { disk, dataDir } = cluster.machine(1)
   disk.damage(segmentPath(`${dataDir}/${directory}`, 0), (bytes) => bytes.fill(0, 512, 1024))
   return directory
@@ -37,6 +43,9 @@ async function loseSector(cluster: SimulatedCluster): Promise<string> {
 
 const keptOn = (cluster: SimulatedCluster, id: number, value: string): boolean =>
   [...cluster.files(id)].some(([path, bytes]) => path.startsWith('damaged/') && bytes?.includes(value))
+
+const damageOf = async (cluster: SimulatedCluster) =>
+  (await cluster.withClient((client) => client.admin().describeStorage())).flatMap(({ damage }) => damage)
 
 async function hasLeaderAfterAMinute(cluster: SimulatedCluster): Promise<boolean> {
   await cluster.pass(60_000)
@@ -118,7 +127,21 @@ t.test('an only replica keeps the batches that follow the damage', (t) =>
   }),
 )
 
-t.test('the only survivor of a recovery does not wait for a last write that no peer can have', (t) =>
+t.test('an only replica reports a flipped bit as damage, and a repair gives up only that batch', (t) =>
+  SimulatedCluster.run({ brokers: 1 }, async (cluster) => {
+    const directory = await stopBeforeRecoveryPoint(cluster)
+    flipBit(cluster, 1, directory, 'c-ccc')
+    await cluster.start()
+    t.match(await damageOf(cluster), [{ topic: 'orders' }])
+    await cluster.stop()
+    cluster.acceptLoss(1, directory)
+    await cluster.start()
+    t.equal(await cluster.produce('orders', ['f']), 5)
+    t.strictSame(await cluster.consume('orders'), [...all.toSpliced(2, 1), '5 f'])
+  }),
+)
+
+t.test('so does the only survivor of a recovery, until another recovery gives up the batch', (t) =>
   SimulatedCluster.run(three, async (cluster) => {
     await cluster.start()
     const directory = await cluster.createTopic('orders', 3)
@@ -128,15 +151,24 @@ t.test('the only survivor of a recovery does not wait for a last write that no p
     await recover(cluster.clock, [cluster.machine(1)])
     const barrier = cluster.files(1).get(`${directory}/barrier`)!
     await cluster.start(1)
-    await cluster.produce('orders', [recent[0]!])
+    const acknowledged = await cluster.produce('orders', [recent[0]!])
     await cluster.stop(1)
     await cluster.remove(1, `${directory}/clean`, `${directory}/watermark`)
     cluster.write(1, `${directory}/barrier`, barrier)
     flipBit(cluster, 1, directory, 'b-bbb')
     await cluster.start(1)
+    t.match(await damageOf(cluster), [{ topic: 'orders' }])
+    await cluster.stop(1)
+    await recover(cluster.clock, [cluster.machine(1)])
+    await cluster.start(1)
     const offset = await cluster.produce('orders', ['f'])
+    t.ok(offset > acknowledged)
     t.strictSame(await cluster.consume('orders'), ['0 a', `${offset} f`])
-    t.ok(keptOn(cluster, 1, 'b'.repeat(1000)))
+    t.ok(
+      [...cluster.files(1)].some(
+        ([path, bytes]) => path.endsWith('.cut') && bytes?.includes('b'.repeat(1000)),
+      ),
+    )
   }),
 )
 

@@ -111,7 +111,8 @@ t.test('replicas that are offline after a crash report their damaged offsets', (
 t.test('a copy without an intact batch stays although the log starts at its offset', (t) =>
   SimulatedCluster.run({ brokers: 1 }, async (cluster) => {
     const directory = await crashAfter(cluster, [large('b')])
-    flipBit(cluster, 1, directory, '<b>')
+    const { disk, dataDir } = cluster.machine(1)
+    disk.damage(segmentPath(`${dataDir}/${directory}`, 0), (bytes) => bytes.fill(0, 512, 1024))
     await cluster.start()
     await cluster.withClient((client) =>
       client.admin().deleteRecords([{ topic: 'orders', partition: 0, before: 1 }]),

@@ -33,7 +33,7 @@ t.test(
         const mount = disk.mount()
         const files = new FilePool({ disk: mount, openMax: 9 })
         const world = { disk: mount, clock }
-        return openLog({ world, directory: '/data/p', settings: smallSettings, files })
+        return openLog({ world, directory: '/data/p', isReplicated: true, settings: smallSettings, files })
       }
       let log = await open()
       log.appendControlEntry({ kind: 'epochStart', leaderId: 1 }, 1)

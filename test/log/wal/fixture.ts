@@ -74,6 +74,7 @@ export class Partition {
 export interface StoreOptions extends Pick<SimDiskOptions, 'device'> {
   readonly seed?: number
   readonly partitions?: number
+  readonly isReplicated?: boolean
   readonly fileBytes?: number
   readonly ringBytes?: number
   readonly segmentBytesMax?: number
@@ -162,9 +163,9 @@ export class Store {
   }
 
   async open(partition: Partition): Promise<void> {
-    const { mount: disk, files, clock, settings, space } = this.bench
+    const { mount: disk, files, clock, settings, space, isReplicated } = this.bench
     partition.log = await openLog({
-      ...{ files, settings, ...(space && { space }) },
+      ...{ files, settings, isReplicated, ...(space && { space }) },
       onEvent: (event) => this.events.push(event),
       ...this.openOptions,
       world: { disk, clock },

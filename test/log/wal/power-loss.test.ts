@@ -190,6 +190,13 @@ async function problemsOf(script: Script, fault: string, at: number, seed: numbe
   return await store.problemsAfterPowerLoss()
 }
 
+for (const name of [
+  'checkpoints and reused files',
+  'segment rolls',
+  'control entries and large batches between small ones',
+])
+  scripts[`${name}, in an only replica`] = { ...(scripts[name] as Script), isReplicated: false }
+
 for (const [name, script] of Object.entries(scripts)) {
   t.test(name, async (t) => {
     const store = new Store(script)
