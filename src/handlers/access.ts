@@ -11,6 +11,7 @@
 
 import { type ErrorName, errorCode, errorName } from '../base/error-codes.ts'
 import { Refused } from '../base/errors.ts'
+import { savesSnapshot } from '../machines/security/authorize.ts'
 import type { Permissions } from '../machines/security/authorizer.ts'
 import type { AclOperation, AclResourceType, Permission } from '../protocol/acl.ts'
 import type { AnyApi, RequestOf, ResponseInput } from '../protocol/notation.ts'
@@ -173,7 +174,10 @@ export function denialOf(requirement: Requirement, { permissions, veto }: GuardC
     'CLUSTER_AUTHORIZATION_FAILED',
     'the cluster',
   ]
-  const { operation, reason = `the operation ${operation} on ${resource} is not allowed` } = requirement
+  const general = savesSnapshot(requirement)
+    ? 'saving a snapshot needs both Read and Write on its topic'
+    : `the operation ${requirement.operation} on ${resource} is not allowed`
+  const { reason = general } = requirement
   return { errorCode: errorCode(code), errorMessage: `authorization failed: ${reason}` }
 }
 

@@ -15,7 +15,7 @@ export const requiredAcls: Readonly<Record<string, string>> = {
   ApiVersions: 'nothing',
   DiscardSnapshot: 'Delete on the topic',
   DescribeSnapshots: 'Read on the topic',
-  AlterSnapshots: 'Write on the topic; Delete to replace or retire',
+  AlterSnapshots: 'Read and Write on the topic; Read and Delete to replace; Delete to retire',
   ConditionalProduce: 'Write on the topic',
   ConsumerGroupDescribe: 'Describe on each group and on all topics that are assigned in it',
   ConsumerGroupHeartbeat: 'Read on the group, Describe on each subscribed topic; a regular expression matches only topics with Describe',

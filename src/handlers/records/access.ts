@@ -76,13 +76,20 @@ export const describeSnapshotsAccess = accessTo(DescribeSnapshots).whole(
   (error) => ({ ...error, indexedVersion: -1, series: [] }),
 )
 
-export const alterSnapshotsAccess = accessTo(AlterSnapshots).whole(
-  ({ topicId, action }, context) => {
-    const removes = action === snapshotActions.replace || action === snapshotActions.retire
-    return onRequestedTopic(removes ? 'Delete' : 'Write', { name: '', topicId }, context, 0)
-  },
-  (error) => error,
-)
+/** A series decides which records are deleted, so only a reader of the topic may hold one or save to it. */
+export const alterSnapshotsAccess = accessTo(AlterSnapshots)
+  .whole(
+    ({ topicId, action }, context) => {
+      const removes = action === snapshotActions.replace || action === snapshotActions.retire
+      return onRequestedTopic(removes ? 'Delete' : 'Write', { name: '', topicId }, context, 0)
+    },
+    (error) => error,
+  )
+  .whole(
+    ({ topicId, action }, context) =>
+      action === snapshotActions.retire ? null : onRequestedTopic('Read', { name: '', topicId }, context, 0),
+    (error) => error,
+  )
 
 function refusedImport(error: ErrorFields, topic: RequestOf<typeof ImportRecords>['topics'][number]) {
   return { topicId: topic.topicId, partitions: topic.partitions.map(({ index }) => ({ index, ...error })) }

@@ -57,9 +57,16 @@ export function authorize(
   permission: Permission,
 ): AccessVerdict {
   const verdict = decide(acls, policy, requester, permission)
+  if (verdict.isAllowed && savesSnapshot(permission))
+    return decide(acls, policy, requester, { ...permission, operation: 'Read' })
   if (verdict.isAllowed || permission.or === undefined) return verdict
   const alternative = authorize(acls, policy, requester, permission.or)
   return alternative.isAllowed ? alternative : verdict
+}
+
+/** A snapshot replaces the records that it covers, so only a principal who may read them may write one. */
+export function savesSnapshot({ operation, resourceType, resourceName }: Permission): boolean {
+  return operation === 'Write' && resourceType === 'Topic' && isSnapshotsTopic(resourceName)
 }
 
 /**

@@ -4,6 +4,7 @@ import { errorName } from '../../../src/base/error-codes.ts'
 import { encodeAclFilter } from '../../../src/protocol/acl-codes.ts'
 import { AddPartitionsToTxn } from '../../../src/protocol/apis/add-partitions-to-txn.ts'
 import { AlterShareGroupOffsets } from '../../../src/protocol/apis/alter-share-group-offsets.ts'
+import { AlterSnapshots, snapshotActions } from '../../../src/protocol/apis/alter-snapshots.ts'
 import { ConditionalProduce } from '../../../src/protocol/apis/conditional-produce.ts'
 import { DeleteAcls } from '../../../src/protocol/apis/delete-acls.ts'
 import { DeleteRecords } from '../../../src/protocol/apis/delete-records.ts'
@@ -189,6 +190,28 @@ t.test('the topic of snapshots follows the ACLs of its topic', async (t) => {
   t.strictSame(await attempts(), [true, true, false])
   await grant(admin, { resourceName: 'carts', operation: 'Delete' })
   t.strictSame(await attempts(), [true, true, true])
+})
+
+t.test('saving a snapshot, or holding the log for one, needs Read as well as Write', async (t) => {
+  const topicId = await admin.createTopic('ledger', 1, { 'cleanup.policy': 'snapshot' })
+  const { hold, open, renew, save, replace } = snapshotActions
+  const denials = async () => {
+    const outcomes = [await ann.produce('__snapshots.ledger', ['chunk'], { timestamp: -1 })]
+    for (const action of [hold, open, renew, save, replace])
+      outcomes.push(
+        ...errorsOf(await ann.ask(AlterSnapshots, { topicId, index: 0, action, name: 'a', version: 1 })),
+      )
+    return outcomes.filter((outcome) => outcome === denied).length
+  }
+  await grant(
+    admin,
+    { resourceName: 'ledger', operation: 'Write' },
+    { resourceName: 'ledger', operation: 'Delete' },
+  )
+  t.equal(await ann.produce('ledger', ['record']), 0)
+  t.equal(await denials(), 6)
+  await grant(admin, { resourceName: 'ledger', operation: 'Read' })
+  t.equal(await denials(), 0)
 })
 
 t.test('ImportRecords needs ClusterAction as well as Write, and Delete to delete records', async (t) => {
