@@ -1,6 +1,6 @@
-# Three brokers, for Kubernetes 1.28 or newer. docs/deployment.md explains how to scale, restart and secure them.
+# Three brokers on three machines, for Kubernetes 1.28 or newer. docs/deployment.md explains how to scale, restart and secure them.
 #
-#     kubectl create secret generic lograft \
+#     kubectl create secret generic lograft --from-literal=admin-password="$(openssl rand -hex 16)" \
 #       --from-literal=peer-secret="$(openssl rand -hex 32)" --from-literal=http-token="$(openssl rand -hex 32)"
 #     kubectl apply -f lograft.yaml
 #     kubectl exec lograft-0 -- lograft cluster status   # prints the cluster's id
@@ -47,6 +47,22 @@ spec:
     matchLabels:
       app.kubernetes.io/name: lograft
 ---
+# The context with which `kubectl exec lograft-0 -- lograft ...` signs in as admin.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: lograft-contexts
+data:
+  current: admin
+  admin.properties: |
+    bootstrap.servers=127.0.0.1:9092
+    security.protocol=SASL_PLAINTEXT
+    sasl.mechanisms=SCRAM-SHA-512
+    sasl.username=admin
+    sasl.password=${secret:/etc/lograft:admin-password}
+    config.providers=secret
+    config.providers.secret.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -80,13 +96,12 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       affinity:
         podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels:
-                    app.kubernetes.io/name: lograft
+          # Pods on one machine would fail together, so a pod stays pending until it has a machine of its own.
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: lograft
       containers:
         - name: lograft
           # Replace this with the name under which you have pushed the image of docker/Dockerfile.
@@ -110,9 +125,16 @@ spec:
             - name: LOGRAFT_CONTROLLER_QUORUM_VOTERS
               value: 0@lograft-0.$(DOMAIN):9093,1@lograft-1.$(DOMAIN):9093,2@lograft-2.$(DOMAIN):9093
             - name: LOGRAFT_LISTENERS
-              value: PLAINTEXT://:9092,CONTROLLER://:9093
+              value: SASL_PLAINTEXT://:9092,CONTROLLER://:9093
             - name: LOGRAFT_ADVERTISED_LISTENERS
-              value: PLAINTEXT://$(POD).$(DOMAIN):9092,CONTROLLER://$(POD).$(DOMAIN):9093
+              value: SASL_PLAINTEXT://$(POD).$(DOMAIN):9092,CONTROLLER://$(POD).$(DOMAIN):9093
+            - { name: LOGRAFT_SASL_ENABLED_MECHANISMS, value: SCRAM-SHA-512 }
+            - name: ADMIN_PASSWORD
+              valueFrom: { secretKeyRef: { name: lograft, key: admin-password } }
+            # This applies only to a cluster that has never had a user.
+            - name: LOGRAFT_LOGRAFT_SCRAM_INITIAL_USERS
+              value: SCRAM-SHA-512=[name=admin,password=$(ADMIN_PASSWORD)]
+            - { name: XDG_CONFIG_HOME, value: /config }
             - { name: LOGRAFT_DEFAULT_REPLICATION_FACTOR, value: '3' }
             - { name: LOGRAFT_MIN_INSYNC_REPLICAS, value: '2' }
             - { name: LOGRAFT_LOGRAFT_PEER_SECRET_FILE, value: /etc/lograft/peer-secret }
@@ -142,7 +164,10 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: secrets, mountPath: /etc/lograft, readOnly: true }
+            - { name: contexts, mountPath: /config/lograft/contexts, readOnly: true }
       volumes:
+        - name: contexts
+          configMap: { name: lograft-contexts }
         - name: secrets
           secret: { secretName: lograft }
   volumeClaimTemplates:

@@ -3,6 +3,7 @@
 // @release
 /** The life of a StatefulSet. The test acts as its controller, as the kubelet and as the cluster's DNS. */
 import t from 'tap'
+import { Client } from '../../client/client.ts'
 import { assembleImage } from './dockerfile.ts'
 import { Host } from './host.ts'
 import { Records, topic } from './records.ts'
@@ -25,17 +26,25 @@ t.test(
       },
       { kind: 'Service', spec: { selector: labels, sessionAffinity: 'ClientIP' } },
       { kind: 'PodDisruptionBudget', spec: { maxUnavailable: 1, selector: { matchLabels: labels } } },
+      { kind: 'ConfigMap' },
       { kind: 'StatefulSet', spec: { podManagementPolicy: 'Parallel', selector: { matchLabels: labels } } },
     ])
   },
 )
+
+t.test('no two pods share a machine', async (t) => {
+  const { metadata, spec } = statefulSet.spec.template
+  const term = { topologyKey: 'kubernetes.io/hostname', labelSelector: { matchLabels: metadata.labels } }
+  t.match(spec, { affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } } })
+})
 
 t.test('the StatefulSet', { skip, timeout }, async (t) => {
   const host = await Host.open(t)
   const pods = new Pods(host, await assembleImage(host))
   const first = Array.from({ length: statefulSet.spec.replicas }, (_, ordinal) => ordinal)
   // One client lives through all changes of address.
-  const records = new Records(t, `${dnsNameOf(0)}:9092`)
+  const sasl = { mechanism: 'SCRAM-SHA-512', username: 'admin', password: pods.secret } as const
+  const records = new Records(t, `${dnsNameOf(0)}:9092`, 3, { sasl })
   const admin = records.client.admin()
 
   await t.test('pods are live and unready until their names resolve', async (t) => {
@@ -50,6 +59,15 @@ t.test('the StatefulSet', { skip, timeout }, async (t) => {
     const metrics = (headers = {}) => fetch(`http://${dnsNameOf(1)}:8081/metrics`, { headers })
     t.equal((await metrics()).status, 401)
     t.equal((await metrics({ authorization: `Bearer ${pods.secret}` })).status, 200)
+  })
+
+  await t.test('a client needs a password, and the commands in a pod have one', async (t) => {
+    await using stranger = new Client({ bootstrap: `${dnsNameOf(0)}:9092`, bootstrapTimeoutMs: 3000 })
+    await t.rejects(stranger.admin().listTopics())
+    await pods
+      .get(0)
+      .until('it reports the client', () => pods.get(0).output.includes('authentication.failed'))
+    t.match(await pods.get(0).exec('lograft', 'cluster', 'status'), { code: 0, output: dnsNameOf(2) })
   })
 
   await t.test('a rolling update gives each pod a new address, which DNS learns late', async (t) => {

@@ -1,6 +1,6 @@
 /** A client on the host that writes to a topic and reads it. */
 import type { Test } from 'tap'
-import { Client } from '../../client/client.ts'
+import { Client, type ClientOptions } from '../../client/client.ts'
 import { patienceMs } from './container.ts'
 
 export const topic = 'orders'
@@ -12,8 +12,12 @@ export class Records {
   readonly #partitions: number
   readonly #producer: ReturnType<Client['producer']>
 
-  constructor(t: Test, bootstrap: string, partitions = 3) {
-    this.client = new Client({ bootstrap, logger: { debug() {}, info() {}, warn() {}, error() {} } })
+  constructor(t: Test, bootstrap: string, partitions = 3, options: Partial<ClientOptions> = {}) {
+    this.client = new Client({
+      bootstrap,
+      logger: { debug() {}, info() {}, warn() {}, error() {} },
+      ...options,
+    })
     this.#partitions = partitions
     this.#producer = this.client.producer({ deliveryTimeoutMs: patienceMs })
     t.teardown(() => this.client.close({ timeoutMs: 0 }))

@@ -6,10 +6,12 @@ import { parseAllDocuments } from 'yaml'
 import { Container, type Image } from './container.ts'
 import type { Host } from './host.ts'
 
+type ValueSource = { fieldRef: { fieldPath: string } } | { secretKeyRef: { key: string } }
+
 interface PodContainer {
   readonly command?: readonly string[]
   readonly args?: readonly string[]
-  readonly env: readonly { name: string; value?: string; valueFrom?: { fieldRef: { fieldPath: string } } }[]
+  readonly env: readonly { name: string; value?: string; valueFrom?: ValueSource }[]
   readonly ports: readonly { name: string; containerPort: number }[]
   readonly livenessProbe: { httpGet: { path: string; port: string } }
   readonly readinessProbe: PodContainer['livenessProbe']
@@ -21,7 +23,11 @@ interface SetSpec {
   readonly replicas: number
   readonly template: {
     metadata: { labels: Record<string, string> }
-    spec: { containers: [PodContainer]; securityContext: { runAsUser: number; runAsGroup: number } }
+    spec: {
+      containers: [PodContainer]
+      securityContext: { runAsUser: number; runAsGroup: number }
+      volumes: readonly { name: string; configMap?: { name: string } }[]
+    }
   }
   readonly volumeClaimTemplates: readonly { metadata: { name: string } }[]
 }
@@ -30,6 +36,7 @@ export interface Resource<Spec = unknown> {
   readonly kind: string
   readonly metadata: { readonly name: string }
   readonly spec: Spec
+  readonly data?: Record<string, string>
 }
 
 const manifest = readFileSync('docker/kubernetes/lograft.yaml', 'utf8')
@@ -82,11 +89,13 @@ export class Pods {
       env[name] =
         valueFrom === undefined
           ? expand(this.edits[name] ?? value)
-          : (fields[valueFrom.fieldRef.fieldPath] ?? '')
+          : 'fieldRef' in valueFrom
+            ? (fields[valueFrom.fieldRef.fieldPath] ?? '')
+            : readFileSync(join(this.#secrets, valueFrom.secretKeyRef.key), 'utf8')
     const mounts = container.volumeMounts.map(({ name, mountPath, readOnly }) => {
       const isClaim = spec.volumeClaimTemplates.some((claim) => claim.metadata.name === name)
       return {
-        source: isClaim ? this.#claimOf(ordinal) : this.#secrets,
+        source: isClaim ? this.#claimOf(ordinal) : this.#volumeOf(name),
         target: mountPath,
         isWritable: readOnly !== true,
       }
@@ -133,6 +142,15 @@ export class Pods {
         `its ${kind} succeeds`,
         async () => (await this.probe(ordinal, kind)) === 200,
       )
+  }
+
+  #volumeOf(name: string): string {
+    const { configMap } = spec.template.spec.volumes.find((volume) => volume.name === name) ?? {}
+    if (configMap === undefined) return this.#secrets
+    const path = this.#host.directory()
+    const { data = {} } = resources.find(({ metadata }) => metadata.name === configMap.name) ?? {}
+    for (const [key, content] of Object.entries(data)) writeFileSync(join(path, key), content)
+    return path
   }
 
   #claimOf(ordinal: number): string {
