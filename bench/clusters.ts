@@ -97,6 +97,8 @@ async function startBuild(
     options,
     build.executable,
     {
+      // A place may be a network namespace, which only the benchmark reaches.
+      ...(placeOf && { 'lograft.peer.allow.anonymous': true }),
       ...settings,
       ...security?.lograftSettings,
     },

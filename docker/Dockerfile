@@ -37,7 +37,7 @@ ENV PATH=/lograft/bin:$PATH \
 # Kubernetes can only verify runAsNonRoot for a numeric user. This is the base image's `node`.
 USER 1000:1000
 VOLUME /data
-# Kafka clients, other brokers, and HTTP.
+# Kafka clients, other brokers, and HTTP. The second opens only with a secret, certificates or lograft.peer.allow.anonymous.
 EXPOSE 9092 9093 8081
 HEALTHCHECK --interval=10s --timeout=10s --start-period=5m --retries=3 CMD ["node", "docker/healthcheck.js"]
 # Arguments are flags of `lograft start`. The broker or its supervisor is process 1, and exits within 10 s of SIGTERM.

@@ -357,8 +357,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
   try {
     options.signal?.throwIfAborted()
     const addressOverrides = await addressOverridesOf(settings, nodeResolve, onEvent)
-    const peerPort = broker.membership.peers.portOf(peer)
-    if (peerPort !== null) await peer.secure(broker, peerPort, configured, addressOverrides)
+    await peer.secure(broker, broker.membership.peers, configured, addressOverrides)
     await authentication.open(configured)
     await http?.secure({ authenticator: authentication.authenticator, authorizer: broker.authorizer })
     const spool = new Spool({ world, dataDir, space: broker.space, onEvent })
@@ -372,7 +371,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
     })
     const reports = new BrokerReports(broker, traffic, () => serverLoad(server, syncs))
     const join = async (advertised: readonly Listener[]): Promise<void> => {
-      await broker.join(advertised)
+      await broker.join(advertised, () => server.checkSessions())
       await users.apply(broker, authentication.requiresScram)
     }
     const listeners = await openListeners(server, { join }, configured, hostname())
@@ -425,7 +424,9 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
       authenticator: authentication.authenticator,
       admitConnection: (address, idle) => server.admitHttp(address, idle),
       authentications: () => authentication.counts,
-      authorizer: broker.authorizer,
+      get authorizer() {
+        return broker.authorizer
+      },
       migrationFence: broker.migrationFence,
       schemas,
       status,

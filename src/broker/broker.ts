@@ -53,7 +53,7 @@ export interface Broker {
   readonly image: Readonly<ClusterState>
   readonly controller: Controller
   readonly migrationFence: MigrationFence
-  /** null unless authorizer.class.name is set. */
+  /** null while every principal may do everything. That ends with the cluster's first ACL, so do not keep it. */
   readonly authorizer: Authorizer | null
   readonly features: Pick<FeatureLevels, 'level' | 'maxLevel'>
   readonly finalization: Pick<Finalization, 'finalize'>

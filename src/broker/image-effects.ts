@@ -10,6 +10,7 @@ import type { ImageListener } from './controller/image-follower.ts'
 import type { FeatureLevels } from './features/feature-levels.ts'
 import type { HostedPartitions } from './partitions/hosted-partitions.ts'
 import type { Reconciler } from './replicas/reconciler.ts'
+import type { ClusterAuthorizer } from './security/cluster-authorizer.ts'
 
 export interface ImageEffectsOptions {
   readonly nodeId: number
@@ -19,13 +20,14 @@ export interface ImageEffectsOptions {
   readonly partitions: HostedPartitions
   readonly reconciler: Reconciler
   readonly membership: ClusterMembership
+  readonly authorizer: Pick<ClusterAuthorizer, 'aclsCreated'>
   readonly tls: Pick<TlsContexts, 'reload'>
+  readonly onCredentialsDeleted: () => void
   readonly onEvent: (event: BrokerEvent) => void
 }
 
 export class ImageEffects implements ImageListener {
   readonly #options: ImageEffectsOptions
-  #hasReportedAcls = false
 
   constructor(options: ImageEffectsOptions) {
     this.#options = options
@@ -54,15 +56,11 @@ export class ImageEffects implements ImageListener {
   }
 
   aclsCreated(): void {
-    const { settings, image, onEvent } = this.#options
-    if (this.#hasReportedAcls || image.acls.size === 0 || settings.get('authorizer.class.name') !== '') return
-    this.#hasReportedAcls = true
-    onEvent({
-      level: 'warn',
-      event: 'acl.not.enforced',
-      message:
-        'the cluster has ACLs, but this broker has no authorizer: its clients may do everything, for the whole cluster. Set authorizer.class.name on every broker',
-    })
+    this.#options.authorizer.aclsCreated()
+  }
+
+  credentialsDeleted(): void {
+    this.#options.onCredentialsDeleted()
   }
 
   levelChanged(): void {

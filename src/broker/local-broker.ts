@@ -158,7 +158,7 @@ export class LocalBroker implements Broker {
   readonly settings: Settings
   readonly dataDir: string
   readonly image: ClusterState
-  readonly authorizer: ClusterAuthorizer | null
+  readonly #authorizer: ClusterAuthorizer
   readonly purgatory: Purgatory
   readonly fetchSessions: FetchSessions
   readonly validator: BatchValidator
@@ -382,7 +382,7 @@ export class LocalBroker implements Broker {
     this.membership = membership
     this.controller = controller
     this.migrationFence = new MigrationFence({ image, commands, calls, peers })
-    this.authorizer = ClusterAuthorizer.of({ world, settings, image, onEvent })
+    this.#authorizer = new ClusterAuthorizer({ world, settings, image, onEvent })
 
     // Produce and fetch.
     const producerIds = new ProducerIds(controller)
@@ -471,6 +471,10 @@ export class LocalBroker implements Broker {
     })
   }
 
+  get authorizer(): ClusterAuthorizer | null {
+    return this.#authorizer.isEnforcing ? this.#authorizer : null
+  }
+
   get forwarding(): PeerNetwork | null {
     return this.#opened.network
   }
@@ -515,7 +519,7 @@ export class LocalBroker implements Broker {
    * @throws DataFolderRefused when the directory belongs to another cluster, or when this broker was removed
    *   from it; Faulted
    */
-  async join(advertised: readonly Listener[]): Promise<void> {
+  async join(advertised: readonly Listener[], onCredentialsDeleted: () => void): Promise<void> {
     const { image, features, follower, space, partitions } = this.#opened
     const { nodeId, settings, tls, peer, onEvent } = this.#options
     const { membership } = this
@@ -530,7 +534,9 @@ export class LocalBroker implements Broker {
       partitions,
       reconciler,
       membership,
+      authorizer: this.#authorizer,
       tls,
+      onCredentialsDeleted,
       onEvent,
     })
     reportUnknownSelector(settings, onEvent)
@@ -540,8 +546,7 @@ export class LocalBroker implements Broker {
     effects.levelChanged()
     effects.brokerConfigsChanged()
     effects.brokersChanged()
-    effects.aclsCreated()
-    this.authorizer?.start()
+    this.#authorizer.start()
     this.agreedClock.start()
     await reconciler.start()
     space.start({
@@ -687,7 +692,7 @@ export class LocalBroker implements Broker {
     try {
       await this.validator.close()
       await this.membership.stop()
-      this.authorizer?.close()
+      this.#authorizer.close()
       space.stop()
       await Promise.all([this.retention.stop(), this.snapshots.retention.stop()])
       const clockReadings = this.agreedClock.stop()

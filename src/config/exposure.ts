@@ -1,5 +1,4 @@
 /** What a broker's ports expose to the network: warnings, and the combinations that it refuses to start with. */
-import { Refused } from '../base/errors.ts'
 import type { BrokerEvent, EventName } from '../base/event.ts'
 import {
   type ClientListener,
@@ -8,8 +7,9 @@ import {
   type HostPort,
   type Listener,
   usesSasl,
+  usesTls,
 } from './listeners.ts'
-import type { PeerSecurity } from './peer-security.ts'
+import { PeerPortUnsecured, type PeerSecurity } from './peer-security.ts'
 import type { Settings } from './settings.ts'
 import { invalidSetting } from './values.ts'
 
@@ -86,7 +86,13 @@ export function checkListener(settings: Settings, listener: ClientListener): Bro
   return events
 }
 
-/** Returns the warnings about the port for other brokers. @throws Refused INVALID_CONFIG */
+/** The listener whose TLS the port for other brokers takes by default: all that other machines reach must have TLS. */
+export function fallbackTlsListener(address: HostPort, listeners: readonly Listener[]): Listener | undefined {
+  const remote = listeners.filter((listener) => !isLocal(listener))
+  return !isLocal(address) && remote.every(usesTls) ? remote[0] : undefined
+}
+
+/** Returns the warnings about the port for other brokers. @throws PeerPortUnsecured */
 export function checkPeerPort(
   settings: Settings,
   address: HostPort,
@@ -99,9 +105,8 @@ export function checkPeerPort(
     { level: 'warn', event, message },
   ]
   if (security.isAuthenticated) {
-    if (security.tls?.mode === 'require' || !listeners.some(({ protocol }) => protocol.endsWith('SSL')))
-      return []
-    const remedy = 'Map the controller listener to SSL, with lograft.peer.tls.mode=require'
+    if (security.tls?.mode === 'require' || !listeners.some(usesTls)) return []
+    const remedy = `${security.tls === null ? 'Map the controller listener to SSL, with' : 'Set'} lograft.peer.tls.mode=require`
     return warning(
       'security.unencrypted',
       `${subject} does not require TLS: replicated records can be read and changed on the network. ${remedy}`,
@@ -114,16 +119,16 @@ export function checkPeerPort(
       `${fault}, until lograft.peer.secret.mode or lograft.peer.tls.mode is require`,
     )
   const remedy = 'Set lograft.peer.secret.file on all brokers, or map the controller listener to SSL'
-  const isSecured = (listener: Listener): boolean => !isOpen(settings, listener)
-  const isBypass =
-    hasAuthorizer(settings) ||
-    (listeners.some(({ protocol }) => protocol !== 'PLAINTEXT') &&
-      listeners.every((one) => isSecured(one) || isLocal(one)))
-  if (!isBypass || settings.get('lograft.peer.allow.anonymous'))
+  if (settings.get('lograft.peer.allow.anonymous'))
     return warning(openPortEvent, `${fault}. ${remedy} (docs/security.md)`)
-  throw new Refused(
-    'INVALID_CONFIG',
-    `${fault}, whatever the listeners and ACLs allow. ${remedy}. ` +
+  throw new PeerPortUnsecured(
+    `${fault}, whatever the listeners and ACLs allow. ${remedy}; for a running cluster, see lograft.peer.secret.mode. ` +
       'If only brokers can reach this port, set lograft.peer.allow.anonymous=true',
   )
+}
+
+/** Kafka makes a single node name itself as its controller, so an unsecured port without peers is closed, not refused. */
+export function closedPortEvent(port: number, refusal: PeerPortUnsecured): BrokerEvent {
+  const message = `no other broker can join this one, because port ${port} stays closed. Otherwise ${refusal.detail}`
+  return { level: 'warn', event: 'security.peer.closed', message }
 }

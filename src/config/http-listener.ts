@@ -78,7 +78,23 @@ export function httpUserListeners(settings: Settings, listeners: readonly Listen
   const isFollowed = (one: Listener) =>
     one === primaryOf(listeners) ||
     (one === followedListener(listeners) && httpTlsOf(settings, listeners) !== null)
-  return listeners.filter((one) => usesSasl(one) && (!needsCertificate(one) || isFollowed(one)))
+  const withheld = listenersNeedingHttps(settings, listeners)
+  return listeners.filter(
+    (one) => usesSasl(one) && !withheld.includes(one) && (!needsCertificate(one) || isFollowed(one)),
+  )
+}
+
+/** The SASL_SSL listeners whose users HTTP turns away, because it has no TLS and no setting has asked for that. */
+export function listenersNeedingHttps(settings: Settings, listeners: readonly Listener[]): Listener[] {
+  const isChosen = settings.get('lograft.http.tls').toLowerCase() !== 'auto' || hasOwnHttpUsers(settings)
+  if (isChosen || httpTlsOf(settings, listeners) !== null) return []
+  return listeners.filter(({ protocol }) => protocol === 'SASL_SSL')
+}
+
+/** Whether HTTP has SASL mechanisms of its own, in place of the listeners'. */
+export function hasOwnHttpUsers(settings: Settings): boolean {
+  const setting = 'sasl.enabled.mechanisms'
+  return settings.ofListener(httpListenerName).nameOf(setting) !== setting
 }
 
 /** Whether everybody who has reached this broker at `host` can also reach a port that listens on `listenerHost`. */

@@ -58,6 +58,6 @@ export const listenerTable = {
   ),
   'lograft.peer.allow.anonymous': boolean(
     false,
-    'Whether a secured broker starts although anyone who reaches its port for brokers may join. Set it only when a firewall protects that port.',
+    'Whether the port for other brokers may open off loopback without a secret or certificates. Anyone who reaches it can then join, so set this only when a firewall protects that port.',
   ),
 } as const

@@ -111,9 +111,14 @@ export function controllerNames(settings: Settings): string[] {
   return [...listItems(settings.get('controller.listener.names').toUpperCase()), 'CONTROLLER']
 }
 
+/** The security protocol that the map or its own name gives a listener. @throws Refused INVALID_CONFIG */
+export function namedProtocolOf(settings: Settings, name: string): SecurityProtocol | undefined {
+  return protocolMap(settings).get(name) ?? securityProtocols.find((known) => known === name)
+}
+
 /** The security protocol of a listener. @throws Refused INVALID_CONFIG */
 export function protocolOf(settings: Settings, name: string): SecurityProtocol {
-  const protocol = protocolMap(settings).get(name) ?? securityProtocols.find((known) => known === name)
+  const protocol = namedProtocolOf(settings, name)
   if (protocol !== undefined) return protocol
   if (controllerNames(settings).includes(name)) return 'PLAINTEXT'
   throw invalidSetting(

@@ -3,7 +3,16 @@
  * must not be weaker than the listeners for clients (docs/internals/security.md).
  */
 import { Refused } from '../base/errors.ts'
-import { boundHost, controllerNames, parseAddresses, protocolOf, usesSasl, usesTls } from './listeners.ts'
+import {
+  boundHost,
+  controllerNames,
+  type Listener,
+  namedProtocolOf,
+  parseAddresses,
+  protocolOf,
+  usesSasl,
+  usesTls,
+} from './listeners.ts'
 import type { Settings } from './settings.ts'
 import { invalidSetting } from './values.ts'
 
@@ -14,6 +23,8 @@ export interface PeerTlsPolicy {
   readonly listener: string
   readonly mode: RolloutMode
   readonly requiresCertificate: boolean
+  /** Whether the connecting broker verifies the other's certificate. */
+  readonly verifiesServer: boolean
   /**
    * The principals that count as brokers, besides the subject of this broker's own certificate; null when the
    * secret alone decides.
@@ -29,20 +40,32 @@ export interface PeerSecurity {
   readonly isRollingOut: boolean
 }
 
-/** @throws Refused INVALID_CONFIG */
-export function peerSecurityOf(settings: Settings): PeerSecurity {
+/** The refusal of a peer port that lacks a secret or certificates. A broker without peers can do without the port. */
+export class PeerPortUnsecured extends Refused {
+  constructor(detail: string) {
+    super('INVALID_CONFIG', detail)
+  }
+}
+
+/**
+ * @param fallback the listener whose TLS applies if no setting names a protocol for this port
+ * @throws Refused INVALID_CONFIG
+ */
+export function peerSecurityOf(settings: Settings, fallback?: Listener): PeerSecurity {
   const listeners = [controllerListener(settings), ...interBrokerListener(settings)]
   const hasSecret = settings.get('lograft.peer.secret.file') !== ''
   const named = principalsOf(settings, 'lograft.peer.principals')
-  const secure = listeners.find(({ protocol }) => protocol === 'SSL') ?? listeners.find(usesTls)
+  const isChosen = listeners.some(({ name }) => namedProtocolOf(settings, name) !== undefined)
+  const secure = isChosen
+    ? (listeners.find(({ protocol }) => protocol === 'SSL') ?? listeners.find(usesTls))
+    : fallback
   const sasl = listeners.find(usesSasl)
   if (named.length > 0 && secure === undefined) {
     const why = `has no effect, because the listener ${listeners[0]?.name} does not use TLS`
     throw invalidSetting('lograft.peer.principals', `${why}: map it to SSL in listener.security.protocol.map`)
   }
   if (sasl !== undefined && !hasSecret && secure?.protocol !== 'SSL' && named.length === 0) {
-    throw new Refused(
-      'INVALID_CONFIG',
+    throw new PeerPortUnsecured(
       `the listener ${sasl.name} requires SASL, but brokers cannot authenticate to each other with it: ` +
         'set lograft.peer.secret.file to a file that holds the same long random secret on all brokers',
     )
@@ -50,16 +73,21 @@ export function peerSecurityOf(settings: Settings): PeerSecurity {
   const mode = settings.get('lograft.peer.tls.mode') as RolloutMode
   const requiresSecret = hasSecret && settings.get('lograft.peer.secret.mode') === 'require'
   const requiresTls = secure !== undefined && mode === 'require'
-  const isRollingOut = (hasSecret && !requiresSecret) || (secure !== undefined && !requiresTls)
-  const isAuthenticated = requiresSecret || requiresTls
+  // A certificate for clients rarely names the peer address, and its broker may have no truststore. Its TLS therefore
+  // only encrypts, and the secret authenticates both ends of the session, because its proof is bound to that session.
+  const usesCertificates = secure !== undefined && (isChosen || named.length > 0)
+  const isRollingOut = (hasSecret && !requiresSecret) || (usesCertificates && !requiresTls)
+  const isAuthenticated = requiresSecret || (usesCertificates && requiresTls)
   if (secure === undefined) return { tls: null, isAuthenticated, isRollingOut }
-  const checksPrincipal = named.length > 0 || !hasSecret || (requiresTls && !requiresSecret)
+  const checksPrincipal =
+    usesCertificates && (named.length > 0 || !hasSecret || (requiresTls && !requiresSecret))
+  const asksClients = settings.ofListener(secure.name).get('ssl.client.auth').toLowerCase() === 'required'
   const brokers = named.length > 0 ? named : principalsOf(settings, 'super.users')
   const tls = {
     listener: secure.name,
     mode,
-    requiresCertificate:
-      checksPrincipal || settings.ofListener(secure.name).get('ssl.client.auth').toLowerCase() === 'required',
+    requiresCertificate: checksPrincipal || (usesCertificates && asksClients),
+    verifiesServer: usesCertificates,
     brokers: checksPrincipal ? new Set(brokers) : null,
   }
   return { tls, isAuthenticated, isRollingOut }

@@ -38,6 +38,10 @@ export const table = {
       ],
     },
   ),
+  'lograft.acls.ignore': boolean(
+    false,
+    'Whether a broker without authorizer.class.name starts in a cluster that has ACLs, and ignores them. Its clients may then do everything, for the whole cluster.',
+  ),
   'super.users': text(
     '',
     'The principals that ACLs do not restrict, separated by semicolons: User:admin;User:ops. Brokers need no entry.',

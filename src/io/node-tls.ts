@@ -78,23 +78,27 @@ export function acceptTls(
   })
 }
 
+export interface ConnectTlsOptions {
+  readonly secureContext: SecureContext
+  readonly host: string
+  readonly verifiesHost: boolean
+  /** True by default. Without it, the caller must authenticate the server by a proof that covers the session's key. */
+  readonly verifiesServer?: boolean
+}
+
 /** Begins a handshake, and verifies the server's certificate. Destroying `plain` aborts it. */
-export function connectTls(
-  plain: Connection,
-  options: { readonly secureContext: SecureContext; readonly host: string; readonly verifiesHost: boolean },
-  observer: HandshakeObserver,
-): void {
+export function connectTls(plain: Connection, options: ConnectTlsOptions, observer: HandshakeObserver): void {
   if (!(plain instanceof NodeConnection)) {
     refuseSimulated(plain, observer)
     return
   }
   const { socket, reader } = plain.release()
-  const { secureContext, host, verifiesHost } = options
+  const { secureContext, host, verifiesHost, verifiesServer = true } = options
   const secure = connect({
     socket,
     secureContext,
     // Set this explicitly, because the default depends on an environment variable.
-    rejectUnauthorized: true,
+    rejectUnauthorized: verifiesServer,
     ...(isIP(host) === 0 && { servername: host }),
     checkServerIdentity: (_, certificate) =>
       verifiesHost ? checkServerIdentity(host, certificate) : undefined,

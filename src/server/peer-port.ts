@@ -1,10 +1,15 @@
 /** The address, secret and network of the port for other brokers, from the flags and settings. */
 import type { BrokerEvent } from '../base/event.ts'
 import type { Broker } from '../broker/broker.ts'
-import type { PeerPort } from '../broker/cluster/cluster-peers.ts'
-import { checkPeerPort } from '../config/exposure.ts'
+import type { ClusterPeers, PeerPort } from '../broker/cluster/cluster-peers.ts'
+import { checkPeerPort, closedPortEvent, fallbackTlsListener } from '../config/exposure.ts'
 import { isWildcard, type Listener } from '../config/listeners.ts'
-import { controllerAddress, peerSecurityOf, type RolloutMode } from '../config/peer-security.ts'
+import {
+  controllerAddress,
+  PeerPortUnsecured,
+  peerSecurityOf,
+  type RolloutMode,
+} from '../config/peer-security.ts'
 import type { Settings } from '../config/settings.ts'
 import { invalidSetting } from '../config/values.ts'
 import { EventLimiter } from '../io/event-limiter.ts'
@@ -22,6 +27,8 @@ export interface PeerPortOptions {
   readonly settings: Settings
   readonly onEvent: (event: BrokerEvent) => void
 }
+
+type SecuredBroker = Pick<Broker, 'world' | 'loopBudget' | 'tls'>
 
 export class ConfiguredPeerPort implements PeerPort {
   readonly host: string
@@ -54,12 +61,28 @@ export class ConfiguredPeerPort implements PeerPort {
   }
 
   /**
-   * Checks the port's security settings and adds TLS. Call it before the broker joins. It is not part of the
-   * constructor, because only the open data directory tells whether the broker has a peer port.
+   * Checks the port's security settings and adds TLS, or closes an unsecured port that no peer needs. Call it before the
+   * broker joins. It is not part of the constructor, because only the open data directory tells whether there are peers.
    * @throws Refused INVALID_CONFIG
    */
   async secure(
-    broker: Pick<Broker, 'world' | 'loopBudget' | 'tls'>,
+    broker: SecuredBroker,
+    peers: Pick<ClusterPeers, 'portOf' | 'closePortIfUnused'>,
+    listeners: readonly Listener[],
+    overrides: AddressOverrides,
+  ): Promise<void> {
+    const port = peers.portOf(this)
+    if (port === null) return
+    try {
+      await this.#secure(broker, port, listeners, overrides)
+    } catch (error) {
+      if (!(error instanceof PeerPortUnsecured && (await peers.closePortIfUnused()))) throw error
+      this.#options.onEvent(closedPortEvent(port, error))
+    }
+  }
+
+  async #secure(
+    broker: SecuredBroker,
     port: number,
     listeners: readonly Listener[],
     overrides: AddressOverrides,
@@ -80,9 +103,9 @@ export class ConfiguredPeerPort implements PeerPort {
       broker.world.clock,
       onEvent,
     )
-    const security = peerSecurityOf(settings)
-    for (const event of checkPeerPort(settings, { host: this.host, port }, security, listeners))
-      onEvent(event)
+    const address = { host: this.host, port }
+    const security = peerSecurityOf(settings, fallbackTlsListener(address, listeners))
+    for (const event of checkPeerPort(settings, address, security, listeners)) onEvent(event)
     const { tls: policy } = security
     if (policy === null) return
     const { PeerTls } = await import('../security/tls/peer-tls.ts')

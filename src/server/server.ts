@@ -228,6 +228,12 @@ export class Server {
     this.#timer?.cancel()
   }
 
+  /** Closes the connections of deleted users now, before a waiting fetch of theirs can get another record. */
+  checkSessions(): void {
+    const nowMs = this.#context.clock.monotonic()
+    for (const connection of this.#connections.keys()) connection.check(nowMs)
+  }
+
   /** Serves a connection from within this process. */
   acceptLocal(connection: Connection, origin: RequestOrigin): void {
     if (this.#isClosing) connection.destroy()

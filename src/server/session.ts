@@ -11,6 +11,7 @@ import { type ErrorName, errorCode } from '../base/error-codes.ts'
 import type { RequestOrigin } from '../base/request-origin.ts'
 import { saslAuthenticateHandler } from '../handlers/security/sasl.ts'
 import type { Clock } from '../io/world.ts'
+import { AlterUserScramCredentials } from '../protocol/apis/alter-user-scram-credentials.ts'
 import { ApiVersions } from '../protocol/apis/api-versions.ts'
 import { SaslAuthenticate } from '../protocol/apis/sasl-authenticate.ts'
 import { SaslHandshake } from '../protocol/apis/sasl-handshake.ts'
@@ -70,6 +71,9 @@ export class SaslSession {
   #expiresAtMs = Infinity
   /** The earliest time for a re-authentication. An earlier SaslHandshake gets ILLEGAL_SASL_STATE. */
   #renewableAtMs = Infinity
+  #isRevoked: (() => boolean) | undefined
+  /** Whether the request in progress changes credentials, perhaps the session's own. */
+  #isAlteringUsers = false
 
   constructor(origin: RequestOrigin, listener: SaslListener, context: SessionContext) {
     this.memory = new UnauthenticatedMemory(context.unauthenticatedBytes, context.requestMemory)
@@ -97,8 +101,17 @@ export class SaslSession {
     return this.#hasAuthenticated ? Infinity : this.#listener.frameBytesMax
   }
 
-  /** Ends the session if it has exceeded a limit, and returns whether the connection has to be destroyed for that. */
+  /**
+   * Ends the session if it has exceeded a limit or lost its credential, and returns whether the connection has to be
+   * destroyed for that.
+   */
   enforceLimits(nowMs: number): boolean {
+    if (this.#isRevoked?.() === true) {
+      if (!this.isClosed) this.#listener.outcomes.revoked(this.#attempt, this.#origin.principal)
+      this.close()
+      // A user who deletes itself still gets the response, after which a closed session ends its connection.
+      return !this.#isAlteringUsers
+    }
     const isLate = nowMs > this.#deadlineMs
     if (!isLate && !this.memory.isExhausted) return false
     const reason = isLate
@@ -129,7 +142,9 @@ export class SaslSession {
       (api.key !== SaslHandshake.key || clock.monotonic() < this.#renewableAtMs)
     ) {
       if (this.#expiresAtMs === Infinity || clock.monotonic() < this.#expiresAtMs)
-        return dispatch.run(frame, route, caller)
+        return api.key === AlterUserScramCredentials.key
+          ? this.#alterUsers(frame, route, caller)
+          : dispatch.run(frame, route, caller)
       // Close an expired session only when it is used, as Kafka does: an idle client re-authenticates when it needs to.
       this.#listener.outcomes.expired(this.#attempt, this.#origin.principal)
       this.close()
@@ -164,6 +179,15 @@ export class SaslSession {
       return runWith((request, context) => route.handler.handle(request, context))
     const advice = phase.name === 'handshake' ? ': check that its security.protocol starts with SASL_' : ''
     return this.#fail(`the client sent ${api.name} before it had authenticated${advice}`).then(() => null)
+  }
+
+  async #alterUsers(frame: Buffer, route: Route, caller: Caller): Promise<EncodedResponse> {
+    this.#isAlteringUsers = true
+    try {
+      return await this.#context.dispatch.run(frame, route, caller)
+    } finally {
+      this.#isAlteringUsers = false
+    }
   }
 
   async #handshake(name: string, version: number): Promise<ResponseInput<typeof SaslHandshake>> {
@@ -209,9 +233,10 @@ export class SaslSession {
     try {
       if (token.length > this.#listener.frameBytesMax)
         throw new CredentialsRejected('a message is larger than sasl.server.max.receive.size')
-      const { reply, authenticated } = await phase.exchange.step(token)
+      const { reply, authenticated, isRevoked } = await phase.exchange.step(token)
       const isComplete = authenticated !== null && this.#phase === phase
       const sessionLifetimeMs = isComplete ? this.#establish(authenticated, phase.mechanism) : 0
+      if (isComplete) this.#isRevoked = isRevoked
       return { errorCode: 0, errorMessage: null, authBytes: reply, sessionLifetimeMs }
     } catch (error) {
       if (!(error instanceof CredentialsRejected)) throw error

@@ -1,6 +1,6 @@
 /** Which configurations start silently, with a warning, or not at all. No port is opened. */
 import t from 'tap'
-import { checkListener, checkPeerPort } from '../../src/config/exposure.ts'
+import { checkListener, checkPeerPort, fallbackTlsListener } from '../../src/config/exposure.ts'
 import { clientListeners } from '../../src/config/listeners.ts'
 import { controllerAddress, peerSecurityOf } from '../../src/config/peer-security.ts'
 import { type SettingValues, settingsOf } from '../support/settings.ts'
@@ -17,12 +17,9 @@ function listenerEvents(values: SettingValues) {
 
 function peerEvents(values: SettingValues, host = ''): string {
   const settings = settingsOf(values)
-  const events = checkPeerPort(
-    settings,
-    { host, port: 9093 },
-    peerSecurityOf(settings),
-    clientListeners(settings),
-  )
+  const [address, listeners] = [{ host, port: 9093 }, clientListeners(settings)]
+  const security = peerSecurityOf(settings, fallbackTlsListener(address, listeners))
+  const events = checkPeerPort(settings, address, security, listeners)
   return events.map(({ event }) => event).join()
 }
 
@@ -57,14 +54,17 @@ t.test('a listener off loopback warns unless it authenticates and encrypts', asy
   )
 })
 
-t.test('an open port for brokers is refused where it is a way around security', async (t) => {
-  const bypasses = [
+t.test('an open port for brokers is refused off loopback', async (t) => {
+  const unauthenticated = [
+    {},
+    { listeners: 'SASL_SSL://:1,PLAINTEXT://:2' },
+    { ...secured, 'lograft.peer.tls.mode': 'allow' },
     secured,
     authorizer,
     { listeners: 'SASL_SSL://:1,PLAINTEXT://localhost:2' },
     { listeners: 'SSL://:1', 'ssl.client.auth': 'required' },
   ]
-  for (const values of bypasses) {
+  for (const values of unauthenticated) {
     t.throws(
       () => peerEvents(values),
       /does not authenticate.*lograft.peer.secret.file.*lograft.peer.allow.anonymous=true/,
@@ -73,10 +73,10 @@ t.test('an open port for brokers is refused where it is a way around security', 
     t.equal(peerEvents({ ...values, 'lograft.peer.allow.anonymous': true }), 'security.open')
   }
   const cases: [SettingValues, string][] = [
-    [{}, 'security.open'],
-    [{ listeners: 'SASL_SSL://:1,PLAINTEXT://:2' }, 'security.open'],
     [secret, ''],
-    [{ ...secured, ...secret }, 'security.unencrypted'],
+    [{ ...secured, ...secret }, ''],
+    [{ ...secured, 'lograft.peer.principals': 'User:CN=two' }, ''],
+    [{ ...secured, ...secret, 'lograft.peer.tls.mode': 'prefer' }, 'security.unencrypted'],
     [{ ...secured, ...secret, 'lograft.peer.secret.mode': 'prefer' }, 'security.open'],
     [{ ...secured, [map]: 'CONTROLLER:SSL' }, ''],
     [{ ...secured, [map]: 'CONTROLLER:SSL', 'lograft.peer.tls.mode': 'prefer' }, 'security.open'],
@@ -84,6 +84,36 @@ t.test('an open port for brokers is refused where it is a way around security', 
   ]
   for (const [values, expected] of cases) t.equal(peerEvents(values), expected, JSON.stringify(values))
 })
+
+t.test(
+  'the port for brokers takes the TLS of the remote listeners, unless a setting names plain text',
+  async (t) => {
+    const tlsOf = (values: SettingValues, host = '') => {
+      const settings = settingsOf({ ...secured, ...secret, ...values })
+      return peerSecurityOf(settings, fallbackTlsListener({ host, port: 9093 }, clientListeners(settings)))
+        .tls
+    }
+    t.match(tlsOf({}), {
+      listener: 'SASL_SSL',
+      mode: 'require',
+      verifiesServer: false,
+      requiresCertificate: false,
+    })
+    t.match(tlsOf({ listeners: 'PLAINTEXT://localhost:1,SSL://:2,CONTROLLER://:3' }), { listener: 'SSL' })
+    t.match(tlsOf({ 'lograft.peer.principals': 'User:CN=two' }), {
+      verifiesServer: true,
+      requiresCertificate: true,
+    })
+    t.equal(tlsOf({}, '127.0.0.1'), null)
+    for (const plain of [
+      { listeners: 'SASL_SSL://:1,SASL_PLAINTEXT://:2' },
+      { [map]: 'CONTROLLER:PLAINTEXT' },
+      { 'security.inter.broker.protocol': 'PLAINTEXT' },
+      { 'inter.broker.listener.name': 'INSIDE', [map]: 'INSIDE:SASL_PLAINTEXT' },
+    ])
+      t.equal(tlsOf(plain), null, JSON.stringify(plain))
+  },
+)
 
 t.test("the port for brokers follows Kafka's controller and inter-broker listeners", async (t) => {
   const securityOf = (values: SettingValues) => peerSecurityOf(settingsOf(values))

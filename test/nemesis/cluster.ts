@@ -28,7 +28,11 @@ export class NemesisCluster extends ProcessCluster {
   readonly smallDisks = new Map<number, string>()
 
   constructor({ count, settings = {}, smallDisks }: ClusterOptions) {
-    super({ count, settings, nodeFlags: ['--import', steppedClock] })
+    super({
+      count,
+      settings: { 'lograft.peer.allow.anonymous': true, ...settings },
+      nodeFlags: ['--import', steppedClock],
+    })
     this.network = isInNamespaces() ? new Network(Array.from({ length: count }, (_, at) => at + 1)) : null
     for (const id of smallDisks?.nodes ?? []) {
       const path = join(this.directory, `small-${id}`)

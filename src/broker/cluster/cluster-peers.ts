@@ -69,6 +69,7 @@ export class ClusterPeers {
   readonly #introduced = new Map<number, Peer>()
   #address: Address | null = null
   #isClosed = false
+  #isPortClosed = false
   /** The registrations found in the log at the start (`readLoggedPeers`); empty once the image has caught up. */
   #loggedPeers: readonly RegisteredBroker[] = []
 
@@ -79,7 +80,7 @@ export class ClusterPeers {
 
   /** Whether this is a single broker, which has no port for other brokers. */
   get isAlone(): boolean {
-    return this.#options.network === null
+    return this.#options.network === null || this.#isPortClosed
   }
 
   /** Where other brokers reach this one; null before `listen`, and for a single broker. */
@@ -89,8 +90,20 @@ export class ClusterPeers {
 
   /** The port that `listen` will ask for; null for a single broker. */
   portOf({ port, defaultPort }: PeerPort): number | null {
-    const { network, voters, nodeId } = this.#options
-    return network === null ? null : (port ?? voters.find(({ id }) => id === nodeId)?.port ?? defaultPort)
+    const { voters, nodeId } = this.#options
+    return this.isAlone ? null : (port ?? voters.find(({ id }) => id === nodeId)?.port ?? defaultPort)
+  }
+
+  /** Makes this a single broker, unless it knows of another. Call it before `listen`. Returns whether it has. */
+  async closePortIfUnused(): Promise<boolean> {
+    const { nodeId, replica } = this.#options
+    const { brokers, retired } = await readLoggedPeers(replica.log)
+    const named = [...this.#options.dataDirectory.identity.seeds, ...this.addresses(), ...brokers]
+    const ids = [...named.map(({ id }) => id), ...replica.voters]
+    this.#isPortClosed = ids.every(
+      (id) => id === nodeId || retired.has(id) || this.#options.image.retired.has(id),
+    )
+    return this.#isPortClosed
   }
 
   /** @throws Faulted when the port is taken; DataFolderRefused when this broker is a copy of a running one */
@@ -99,7 +112,7 @@ export class ClusterPeers {
     const port = this.portOf(peerPort)
     const { network, voters, nodeId } = this.#options
     if (network === null || port === null) return
-    this.#loggedPeers = await readLoggedPeers(this.#options.replica.log)
+    this.#loggedPeers = (await readLoggedPeers(this.#options.replica.log)).brokers
     const own = voters.find(({ id }) => id === nodeId)
     await checkNoRunningOriginal(network, {
       own: own ?? { id: nodeId, host: advertised, port },
@@ -245,16 +258,19 @@ export class ClusterPeers {
 }
 
 /**
- * The newest registration of each broker in the metadata log, committed or not. After a restart the image lacks the
- * tail of the log until there is a leader, and an older copy of a disk must not help to elect that leader.
+ * The newest registration of each broker in the metadata log, and the removed brokers, committed or not. After a
+ * restart the image lacks the tail of the log until there is a leader, and an older copy of a disk must not help to
+ * elect that leader.
  */
-async function readLoggedPeers(log: LogView): Promise<RegisteredBroker[]> {
+async function readLoggedPeers(log: LogView): Promise<{ brokers: RegisteredBroker[]; retired: Set<number> }> {
   const brokers = new Map<number, RegisteredBroker>()
+  const retired = new Set<number>()
   try {
     for (let offset = log.start, { end } = log; offset < end; ) {
       const read = await readChanges(log, offset, end, (key, value) => clusterChanges.decode(key, value))
       for (const { change } of read.changes) {
         if (change.type === 'brokerRegistered') brokers.set(change.id, change)
+        else if (change.type === 'brokerRetired') retired.add(change.id)
       }
       offset = read.nextOffset
     }
@@ -262,5 +278,5 @@ async function readLoggedPeers(log: LogView): Promise<RegisteredBroker[]> {
     // Ignore unreadable records here: the controller's state machine reads them too, and reports the fault.
     if (!(error instanceof Faulted || error instanceof Refused)) throw error
   }
-  return [...brokers.values()]
+  return { brokers: [...brokers.values()], retired }
 }

@@ -31,6 +31,7 @@ export interface ImageListener {
   /** A feature level was finalized. */
   levelChanged(): void
   aclsCreated(): void
+  credentialsDeleted(): void
   brokersChanged(): void
   brokerConfigsChanged(): void
 }
@@ -80,6 +81,9 @@ export class ImageFollower implements StateFollower<ClusterState, ClusterChange>
       case 'aclsCreated':
         listener?.aclsCreated()
         return
+      case 'scramCredentialDeleted':
+        listener?.credentialsDeleted()
+        return
       case 'levelFinalized':
         listener?.levelChanged()
         return
@@ -118,6 +122,7 @@ export class ImageFollower implements StateFollower<ClusterState, ClusterChange>
     if (listener === null) return
     listener.levelChanged()
     listener.aclsCreated()
+    listener.credentialsDeleted()
     for (const topic of before.keys()) {
       if (image.topics.byId(topic.id) === undefined) listener.topicDeleted(topic)
     }

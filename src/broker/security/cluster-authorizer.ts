@@ -1,5 +1,6 @@
 /** The authorizer of a broker: decides by the ACLs in its image of the cluster, and keeps the audit trail. */
 
+import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { isBrokerPrincipal, type RequestOrigin } from '../../base/request-origin.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -34,14 +35,12 @@ export class ClusterAuthorizer implements Authorizer {
   readonly #denials = new Map<string, DenialCount>()
   /** Caches the requester for each origin, so that the address of a connection is parsed only once. */
   readonly #requesters = new WeakMap<RequestOrigin, Requester>()
+  readonly #isConfigured: boolean
+  readonly #ignoresAcls: boolean
   #isLoaded = false
+  #hasReportedAcls = false
 
-  /** null unless the settings ask for an authorizer. */
-  static of(options: AuthorizerOptions): ClusterAuthorizer | null {
-    return options.settings.get('authorizer.class.name') === '' ? null : new ClusterAuthorizer(options)
-  }
-
-  private constructor(options: AuthorizerOptions) {
+  constructor(options: AuthorizerOptions) {
     const { settings, world, onEvent } = options
     this.#options = options
     this.#policy = {
@@ -49,6 +48,16 @@ export class ClusterAuthorizer implements Authorizer {
       allowsWithoutAcls: settings.get('allow.everyone.if.no.acl.found'),
     }
     this.#denialLog = new DenialLog(world.clock, onEvent)
+    this.#isConfigured = settings.get('authorizer.class.name') !== ''
+    this.#ignoresAcls = settings.get('lograft.acls.ignore')
+  }
+
+  /**
+   * Whether requests are authorized. A running broker without authorizer.class.name enforces new ACLs instead of
+   * stopping, because the first ACL of a rolling restart would otherwise stop a majority of the cluster.
+   */
+  get isEnforcing(): boolean {
+    return this.#isConfigured || (!this.#ignoresAcls && this.#options.image.acls.size > 0)
   }
 
   get isLoaded(): boolean {
@@ -59,9 +68,22 @@ export class ClusterAuthorizer implements Authorizer {
     return [...this.#denials.values()]
   }
 
-  /** Starts applying ACLs; until then, all is denied. Call it when the image has caught up with the controller. */
+  /**
+   * Starts applying ACLs; until then, all is denied. Call it when the image has caught up with the controller.
+   * @throws Refused INVALID_CONFIG if the cluster has ACLs, and the settings do not say what to do with them
+   */
   start(): void {
+    if (this.isEnforcing && !this.#isConfigured) {
+      throw new Refused(
+        'INVALID_CONFIG',
+        'the cluster has ACLs, but this broker has no authorizer: set super.users and ' +
+          'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer. ' +
+          'To let every client of this broker do everything instead, set lograft.acls.ignore=true',
+      )
+    }
     this.#isLoaded = true
+    this.aclsCreated()
+    if (!this.#isConfigured) return
     const { superUsers, allowsWithoutAcls } = this.#policy
     if (superUsers.size > 0 || allowsWithoutAcls || this.#options.image.acls.size > 0) return
     this.#options.onEvent({
@@ -70,6 +92,24 @@ export class ClusterAuthorizer implements Authorizer {
       message:
         'the authorizer is on, and there are neither ACLs nor super users: every request is denied, including CreateAcls. Set super.users and restart',
     })
+  }
+
+  /** Warns once if the cluster has ACLs and this broker is not configured for them. */
+  aclsCreated(): void {
+    const { image, onEvent } = this.#options
+    if (this.#isConfigured || this.#hasReportedAcls || image.acls.size === 0) return
+    this.#hasReportedAcls = true
+    if (this.#ignoresAcls) {
+      const message =
+        "this broker ignores the cluster's ACLs: its clients may do everything, for the whole cluster. " +
+        'Replace lograft.acls.ignore by authorizer.class.name'
+      onEvent({ level: 'warn', event: 'acl.not.enforced', message })
+    } else {
+      const message =
+        'the cluster has ACLs now, so this broker enforces them, although it has no authorizer.class.name. ' +
+        'Restart it with that setting and with the super.users of the other brokers: it will not start without it'
+      onEvent({ level: 'warn', event: 'acl.authorizer.missing', message })
+    }
   }
 
   close(): void {

@@ -1,7 +1,7 @@
 /** The SASL mechanisms of all listeners of a broker, and the authenticator for HTTP that shares their users. */
 import type { BrokerEvent } from '../../base/event.ts'
 import { canonicalAddress } from '../../base/ip-address.ts'
-import { httpListenerName, httpUserListeners } from '../../config/http-listener.ts'
+import { hasOwnHttpUsers, httpListenerName, httpUserListeners } from '../../config/http-listener.ts'
 import { type Listener, primaryOf, usesSasl } from '../../config/listeners.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { Download } from '../../io/node-download.ts'
@@ -54,8 +54,7 @@ export class BrokerAuthentication {
   async open(listeners: readonly Listener[]): Promise<void> {
     const { settings, world, onEvent } = this.#options
     const names = listeners.filter(usesSasl).map(({ name }) => name)
-    const setting = 'sasl.enabled.mechanisms'
-    if (settings.ofListener(httpListenerName).nameOf(setting) !== setting) names.push(httpListenerName)
+    if (hasOwnHttpUsers(settings)) names.push(httpListenerName)
     const configs = new Map(names.map((name) => [name, mechanismConfigs(settings, world.disk, name)]))
     for (const message of names.flatMap((name) => jaasWarnings(settings, name)))
       onEvent({ level: 'warn', event: 'config.ignored', message })

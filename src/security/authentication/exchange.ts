@@ -6,6 +6,8 @@ export interface ExchangeStep {
   readonly reply: Buffer
   /** null while the exchange continues. */
   readonly authenticated: Authenticated | null
+  /** Whether the user's credential has been deleted since. A new password does not revoke a session, as in Kafka. */
+  readonly isRevoked?: () => boolean
 }
 
 /** The broker's side of one authentication. */

@@ -59,6 +59,16 @@ export class AuthenticationOutcomes {
     })
   }
 
+  revoked(attempt: AuthenticationAttempt, principal: string): void {
+    this.#events.reportLimited(attempt.address, {
+      level: 'info',
+      event: 'authentication.revoked',
+      message: `${attempt.address}: the ${attempt.mechanism} credential of ${JSON.stringify(principal)} was deleted, so its connection is closed`,
+      principal,
+      ...attempt,
+    })
+  }
+
   close(): void {
     this.#scope.cancel()
   }

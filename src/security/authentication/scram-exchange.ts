@@ -77,6 +77,10 @@ export class ScramExchange implements SaslExchange {
     if (!isProven || !this.#store.isCurrent(credential))
       throw wrongPassword(user, this.#store.find(this.#mechanism, user) !== undefined)
     const signature = serverSignature(this.#mechanism, credential.serverKey, authMessage)
-    return { reply: Buffer.from(`v=${signature.toString('base64')}`), authenticated: authenticatedUser(user) }
+    return {
+      reply: Buffer.from(`v=${signature.toString('base64')}`),
+      authenticated: authenticatedUser(user),
+      isRevoked: () => this.#store.find(this.#mechanism, user) === undefined,
+    }
   }
 }

@@ -75,7 +75,9 @@ export class PeerTls implements Net {
         else fail(refusal)
       }
       const failed = (error: Error | null): void => fail(describeHandshakeError(error))
-      connectTls(plain, { secureContext: context.secureContext, host, verifiesHost }, { established, failed })
+      const { secureContext } = context
+      const { verifiesServer } = policy
+      connectTls(plain, { secureContext, host, verifiesHost, verifiesServer }, { established, failed })
     })
   }
 

@@ -90,7 +90,7 @@ export async function httpApplication(
     schemaErrorFormatter: validationError,
     schemaController: { compilersFactory: routeCompilers(context.clock) },
   })
-  const { clock, authorizer, status, onEvent } = context
+  const { clock, status, onEvent } = context
   const { policy } = security
   const clients = new CallerClients(clock, (origin) => newHttpClient(gateway, context, origin))
   const brokerClient = newBrokerClient(gateway, context)
@@ -98,7 +98,7 @@ export async function httpApplication(
   guard(
     app,
     security,
-    { clock, authorizer, status, authentication, clients },
+    { clock, authorizer: () => context.authorizer, status, authentication, clients },
     new HttpConnections(context, sockets),
   )
   await pause()
@@ -110,7 +110,7 @@ export async function httpApplication(
   serve(app, monitoringApi['GET /api/openapi.json'], 'authenticated', async () => app.swagger())
   healthRoutes(app, context)
   sessionRoutes(app, policy, authentication.sessions)
-  rightsRoute(app, security.exposure, authorizer !== null)
+  rightsRoute(app, security.exposure)
   const { host } = context
   const scrape = host
     ? async () => hostExposition(await host.scrape())

@@ -17,7 +17,7 @@ import type { SharedSchemaStore } from '../registry/shared-store.ts'
 export interface HttpContext {
   admitConnection(address: string, idle: IdleConnections): HttpAdmission
   readonly authenticator: Authenticator
-  /** null where every principal may do everything. */
+  /** See `Broker.authorizer`. */
   readonly authorizer: Authorizer | null
   /** See `MigrationFence`. */
   readonly migrationFence: {

@@ -128,13 +128,14 @@ export class HttpPort {
     const warn = (event: EventName<'warn'>, message: string) => onEvent({ level: 'warn', event, message })
     try {
       const security = httpSecurity(this.#options, await this.#encrypt(), identities)
-      const { closedBecause, warning } = security.policy
+      const { closedBecause, restriction, warning } = security.policy
       if (closedBecause !== null && isOptional && !isLoopback(host))
         throw new Refused('INVALID_CONFIG', closedBecause)
       if (this.#server === null) await this.#listen()
       this.#security = security
       if (closedBecause !== null)
         warn('http.restricted', `HTTP serves only the health probes: ${closedBecause}`)
+      else if (restriction !== null) warn('http.restricted', restriction)
       if (warning !== null) warn('http.insecure', warning)
     } catch (error) {
       if (!isOptional || !isExpected(error)) throw error

@@ -1,7 +1,7 @@
 /** How a broker finds its cluster: from --voters and --join, or from the settings of Kafka's controller quorum. */
 import { hostname } from 'node:os'
-import { messageOf, Refused } from '../../base/errors.ts'
-import { checkPeerPort, isLocal } from '../../config/exposure.ts'
+import { messageOf } from '../../base/errors.ts'
+import { isLocal } from '../../config/exposure.ts'
 import {
   boundHost,
   type ClientListener,
@@ -11,7 +11,7 @@ import {
   parseAddresses,
   primaryOf,
 } from '../../config/listeners.ts'
-import { controllerAddress, peerSecurityOf } from '../../config/peer-security.ts'
+import { controllerAddress } from '../../config/peer-security.ts'
 import type { Settings } from '../../config/settings.ts'
 import { listItems } from '../../config/values.ts'
 import { parseHostPorts, parseVoters, type VoterAddress } from './option-values.ts'
@@ -55,10 +55,7 @@ export function quorumOf(sources: QuorumSources): Quorum {
   const isNamed = named.voters.length + named.join.length > 0
   if (isNamed && values[serversSetting])
     warnings.push(`${serversSetting} has no effect, because the controllers are named`)
-  const quorum = isNamed ? named : fromBootstrapServers(sources, roles.join() === 'broker')
-  // Skip the check of the port after an earlier problem, because the settings may not even parse.
-  const mayClosePort = sources.isKafkaEnv && flags.voters === undefined && problems.length === 0
-  return mayClosePort ? withoutOpenPort(quorum, sources) : quorum
+  return isNamed ? named : fromBootstrapServers(sources, roles.join() === 'broker')
 }
 
 /**
@@ -133,25 +130,4 @@ function isOwnAddress({ host, port }: HostPort, settings: Settings): boolean {
   ]
   const hosts = [hostname().toLowerCase(), ...addresses.map((address) => address.host)]
   return controllerAddress(settings)?.port === port && hosts.includes(host.toLowerCase())
-}
-
-/**
- * Runs a single node without its peer port if that port would bypass the security of its listeners. Kafka makes a
- * single node name itself as its controller, so such a configuration is common and must not be refused.
- */
-function withoutOpenPort(quorum: Quorum, { nodeId, settings, listeners, warnings }: QuorumSources): Quorum {
-  const [voter, ...others] = quorum.voters
-  if (voter?.id !== nodeId || others.length > 0 || settings.get('lograft.peer.principals') !== '')
-    return quorum
-  try {
-    const host = controllerAddress(settings)?.host ?? primaryOf(listeners).host
-    checkPeerPort(settings, { host, port: voter.port }, peerSecurityOf(settings), listeners)
-    return quorum
-  } catch (error) {
-    if (!(error instanceof Refused)) throw error
-    warnings.push(
-      `no other broker can join this one, because port ${voter.port} stays closed. Otherwise ${error.detail}`,
-    )
-    return alone
-  }
 }

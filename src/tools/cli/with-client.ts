@@ -40,12 +40,12 @@ export type RegistryFinder = (use?: { readonly usesCluster: boolean }) => Promis
 /** @throws CommandError in place of any KafkaError */
 export function withClient(
   flags: ClientFlags,
-  command: (client: Client, findRegistry: RegistryFinder) => Promise<void>,
+  command: (client: Client, findRegistry: RegistryFinder, options: ClientOptions) => Promise<void>,
 ): Promise<void> {
   return withClientOptions(flags, async (options, findRegistry) => {
     const client = new Client(options)
     try {
-      await command(client, findRegistry)
+      await command(client, findRegistry, options)
     } finally {
       await client.close({ timeoutMs: 5_000 })
     }

@@ -1,36 +1,28 @@
 /** ACLs in a cluster of three. Everybody is User:ANONYMOUS, and may do what no ACL names. */
-import t, { type Test } from 'tap'
+import t from 'tap'
 import { nodeWorld } from '../../../src/io/node-world.ts'
 import type { Net } from '../../../src/io/world.ts'
 import { encodeAclFilter } from '../../../src/protocol/acl-codes.ts'
 import { DeleteAcls } from '../../../src/protocol/apis/delete-acls.ts'
 import { errorsOf, grant } from '../../handlers/security/secured.ts'
 import { standardAuthorizer } from '../../machines/security/acls.ts'
-import { Client } from '../../server/fixture.ts'
 import { NodeClient } from '../../support/node.ts'
 import { RealTimeCluster } from '../../support/real-time-cluster.ts'
+import { connect, connectTo } from './connect.ts'
 
 const settings = { 'authorizer.class.name': standardAuthorizer, 'allow.everyone.if.no.acl.found': true }
 const denial = { principal: 'User:*', operation: 'All', permissionType: 'Deny' } as const
 const denied = ['TOPIC_AUTHORIZATION_FAILED']
 const { net } = nodeWorld()
 
-async function connect(t: Test, port: number): Promise<NodeClient> {
-  const connection = await net.connect({ host: '127.0.0.1', port, timeoutMs: 30_000 })
-  t.teardown(() => connection.destroy())
-  return new NodeClient(new Client(connection))
-}
-
 const brokers = await RealTimeCluster.start(t, 3, { settings })
-const connectTo = (t: Test, id: number) =>
-  connect(t, Number(brokers.running.get(id)?.bootstrap.split(':')[1]))
 const describe = async (client: NodeClient, topic: string) => errorsOf(await client.metadata([topic]))
 
 t.test(
   'the broker that responds to a change enforces it at once, also if it is not the controller',
   async (t) => {
     for (const id of [1, 2, 3]) {
-      const client = await connectTo(t, id)
+      const client = await connectTo(t, brokers, id)
       const resourceName = `topic${id}`
       await grant(client, { ...denial, resourceName })
       t.strictSame(await describe(client, resourceName), denied)
@@ -47,7 +39,7 @@ t.test('a restarted broker serves nothing from its stale ACLs', async (t) => {
     .admin()
     .createTopics([{ name: 'orders' }])
   await brokers.stop(3)
-  await grant(await connectTo(t, 1), denial)
+  await grant(await connectTo(t, brokers, 1), denial)
   brokers.net.isolate('n3')
   // With port 0 a broker listens before it has joined its cluster.
   let onListening: (port: number) => void = () => {}
@@ -64,16 +56,8 @@ t.test('a restarted broker serves nothing from its stale ACLs', async (t) => {
   }
   const world = { ...nodeWorld(), net: observed, clock: brokers.clock, disk: brokers.diskOf(3).mount() }
   const started = brokers.start(3, { world })
-  await t.rejects((await connect(t, await listening)).metadata(['orders']), /connection closed/)
+  await t.rejects(new NodeClient(await connect(t, await listening)).metadata(['orders']), /connection closed/)
   brokers.net.healAll()
   await started
-  t.strictSame(await describe(await connectTo(t, 3), 'orders'), denied)
-})
-
-t.test('a broker without an authorizer warns that it does not enforce the ACLs of its cluster', async (t) => {
-  await brokers.start(4, { set: { 'authorizer.class.name': '' } })
-  t.strictSame(
-    brokers.events.filter(({ event }) => event === 'acl.not.enforced').map(({ node }) => node),
-    [4],
-  )
+  t.strictSame(await describe(await connectTo(t, brokers, 3), 'orders'), denied)
 })

@@ -53,7 +53,9 @@ export class HttpAuthentication {
   }
 
   get #advice(): string {
-    return `send ${this.#security.policy.methods.map((method) => instructions[method]).join(', or ')}`
+    const { methods, restriction } = this.#security.policy
+    const advice = `send ${methods.map((method) => instructions[method]).join(', or ')}`
+    return restriction === null ? advice : `${advice}. ${restriction}`
   }
 
   async #verify(credential: HeaderCredential, endpoints: Endpoints): Promise<HttpIdentity> {

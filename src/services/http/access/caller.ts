@@ -13,12 +13,13 @@ import { onResponseEnd } from '../response-end.ts'
 import { type HttpAuthentication, type HttpIdentity, unauthenticated } from './authentication.ts'
 import { permissionText } from './route-access.ts'
 
-export interface CallerEnvironment extends Pick<HttpContext, 'clock' | 'authorizer' | 'status'> {
+export interface CallerEnvironment extends Pick<HttpContext, 'clock' | 'status'> {
+  authorizer(): HttpContext['authorizer']
   readonly authentication: HttpAuthentication
   readonly clients: CallerClients
 }
 
-/** How long a live tail may outlast a deleted user, a changed password or a sign-out. */
+/** How long an idle live tail may outlast a deleted user, a changed password or a sign-out. */
 const recheckMs = 1000
 
 /** @throws HttpProblem 503 while the broker is fenced, because it may have missed the removal of a user or an ACL */
@@ -34,8 +35,6 @@ export class HttpCaller {
   readonly #origin: RequestOrigin
   readonly #environment: CallerEnvironment
   readonly #reply: FastifyReply
-  /** null without an authorizer, where every caller may do everything. */
-  readonly #permissions: Permissions | null
   #lease: ClientLease | null = null
 
   constructor(environment: CallerEnvironment, reply: FastifyReply, identity: HttpIdentity, address: string) {
@@ -43,9 +42,10 @@ export class HttpCaller {
     this.#origin = { listener: 'HTTP', principal: identity.principal, address }
     this.#environment = environment
     this.#reply = reply
-    const { method, routeOptions } = reply.request
-    this.#permissions =
-      environment.authorizer?.permissionsOf(this.#origin, `${method} ${routeOptions.url}`) ?? null
+  }
+
+  get isSubjectToAcls(): boolean {
+    return this.#permissions !== null
   }
 
   /** The Kafka client whose requests every broker sees as this caller's. It is valid until the response has ended. */
@@ -78,35 +78,45 @@ export class HttpCaller {
     )
   }
 
-  /** Checks expiry and permission again during a long response, such as a live tail. @throws HttpProblem 401, 403, 503 */
-  requireStill(permission: Permission): void {
+  /**
+   * Checks the credentials and a permission again during a long response, such as a live tail.
+   * @throws HttpProblem 401, 403, 503
+   */
+  async requireStill(permission: Permission): Promise<void> {
     refuseWhileFenced(this.#environment)
     if (this.#remainingMs() <= 0) throw unauthenticated('the credentials have expired: authenticate again')
     this.require(permission)
+    const { authentication } = this.#environment
+    await authentication.identify(this.#reply.request.raw, this.#origin.address).catch((error: unknown) => {
+      // Keep the tail open when the authenticator is overloaded or lacks its keys: the credentials may still be valid.
+      if (!(error instanceof HttpProblem) || error.status === 401) throw error
+    })
   }
 
   /**
    * Rejects as `requireStill` once the credentials or the permission no longer hold. Resolves when the response ends.
    */
   async watch(permission: Permission): Promise<void> {
-    const { clock, authentication } = this.#environment
-    const { raw, request } = this.#reply
+    const { raw } = this.#reply
     for (;;) {
       const delayMs = Math.max(0, Math.min(recheckMs, this.#remainingMs()))
-      await new Promise<void>((resolve) => clock.setTimer(delayMs, resolve))
+      await new Promise<void>((resolve) => this.#environment.clock.setTimer(delayMs, resolve))
       if (raw.writableEnded || raw.destroyed) return
-      this.requireStill(permission)
-      await authentication.identify(request.raw, this.#origin.address).catch((error: unknown) => {
-        // Keep the tail open when the authenticator is overloaded or lacks its keys: the credentials may still be
-        // valid.
-        if (!(error instanceof HttpProblem) || error.status === 401) throw error
-      })
+      await this.requireStill(permission)
     }
   }
 
   /** Records a change that no Kafka handler sees under this principal. */
   audit(details: object): void {
     this.#permissions?.reportChange(details)
+  }
+
+  /** null while every caller may do everything, which can end during a live tail. */
+  get #permissions(): Permissions | null {
+    const { method, routeOptions } = this.#reply.request
+    return (
+      this.#environment.authorizer()?.permissionsOf(this.#origin, `${method} ${routeOptions.url}`) ?? null
+    )
   }
 
   #remainingMs(): number {

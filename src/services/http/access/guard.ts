@@ -41,7 +41,7 @@ export function guard(
     if (access === 'public') return
     const caller = await authenticate(request, reply)
     setCaller(request, caller)
-    if (environment.authorizer?.isLoaded === false)
+    if (environment.authorizer()?.isLoaded === false)
       throw new HttpProblem(503, 'Starting', 'this broker has not loaded the ACLs yet: try again')
     if (typeof access === 'function') caller.require(access(request.params as PathParams))
     if (typeof access === 'object') {

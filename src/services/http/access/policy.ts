@@ -12,6 +12,8 @@ export interface PolicyFacts {
    * on.
    */
   readonly isBrokerSecured: boolean
+  /** The listeners whose users are not accepted, because HTTP has no TLS. */
+  readonly listenersNeedingTls: readonly string[]
   readonly hasAuthorizer: boolean
   readonly hasTokenFile: boolean
   /** `lograft.http.allow.anonymous`. */
@@ -26,6 +28,8 @@ export interface HttpPolicy {
   readonly allowsAnonymous: boolean
   /** Why only the health probes are served, and how to change that; null when the API is served. */
   readonly closedBecause: string | null
+  /** Why the users of some listeners are not accepted, and how to change that; null if none is left out. */
+  readonly restriction: string | null
   /** The accepted `Host` headers. null accepts all where credentials are required, which a rebinding page lacks. */
   readonly hostNames: HostNames | null
   /** What the operator should know at startup. */
@@ -36,13 +40,23 @@ export function policyOf(facts: PolicyFacts): HttpPolicy {
   const { host, methods, hasTokenFile, isAnonymousRequested, isBrokerSecured } = facts
   const allowsAnonymous = !hasTokenFile && (isAnonymousRequested || (isLoopback(host) && !isBrokerSecured))
   const isClosed = !allowsAnonymous && methods.length === 0
+  const restriction = restrictionOf(facts)
   return {
     methods,
     allowsAnonymous,
-    closedBecause: isClosed ? closedReason(facts) : null,
+    closedBecause: isClosed ? (restriction ?? closedReason(facts)) : null,
+    restriction,
     hostNames: allowsAnonymous || isClosed ? facts.hostNames : null,
     warning: isClosed ? null : warningOf(facts, allowsAnonymous),
   }
+}
+
+function restrictionOf({ listenersNeedingTls }: PolicyFacts): string | null {
+  if (listenersNeedingTls.length === 0) return null
+  return (
+    `HTTP has no TLS, so it does not accept the users of the listener ${listenersNeedingTls.join(' or ')}. Set ` +
+    'lograft.http.tls=true, or lograft.http.tls=false if a proxy adds TLS or the network is trusted'
+  )
 }
 
 function closedReason({ isBrokerSecured }: PolicyFacts): string {

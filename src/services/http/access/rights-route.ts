@@ -12,7 +12,7 @@ import type { HttpExposure } from './security.ts'
 const resourceParams = ['topic', 'group', 'queue', 'subject'] as const
 
 /** To be called before any route that needs a permission is added. */
-export function rightsRoute(app: FastifyInstance, exposure: HttpExposure, hasAuthorizer: boolean): void {
+export function rightsRoute(app: FastifyInstance, exposure: HttpExposure): void {
   const routes: Pick<RouteOptions, 'method' | 'url' | 'config'>[] = []
   app.addHook('onRoute', (route) => void routes.push(route))
 
@@ -26,7 +26,7 @@ export function rightsRoute(app: FastifyInstance, exposure: HttpExposure, hasAut
       const needed = missingFor(caller, config?.access, query)
       if (needed !== null) denied[`${String(method)} ${url}`] = needed
     }
-    return { hasAuthorizer, denied }
+    return { hasAuthorizer: caller.isSubjectToAcls, denied }
   })
 
   function missingFor(

@@ -3,7 +3,7 @@
  */
 
 import { hostname } from 'node:os'
-import { httpTlsOf } from '../../../config/http-listener.ts'
+import { httpTlsOf, listenersNeedingHttps } from '../../../config/http-listener.ts'
 import { type ClientListener, isWildcard } from '../../../config/listeners.ts'
 import type { Settings } from '../../../config/settings.ts'
 import { listItems } from '../../../config/values.ts'
@@ -79,6 +79,7 @@ export function httpSecurity(
       authenticator.acceptsPasswords ||
       authenticator.acceptsTokens ||
       listeners.some(({ protocol }) => protocol !== 'PLAINTEXT'),
+    listenersNeedingTls: listenersNeedingHttps(settings, listeners).map(({ name }) => name),
     hasAuthorizer: authorizer !== null,
     hasTokenFile: token !== null,
     isAnonymousRequested: settings.get('lograft.http.allow.anonymous'),

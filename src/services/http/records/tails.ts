@@ -78,7 +78,7 @@ export class Tails {
       await writer.write(first)
       for await (const events of follow(source, start.positions)) {
         // Check the access again, because a fetch that was waiting when it was revoked still returns its records.
-        caller.requireStill(permission)
+        await caller.requireStill(permission)
         await writer.write(events)
       }
     }

@@ -54,11 +54,15 @@ export function runUserSetPassword(user: string, flags: PasswordFlags): Promise<
 }
 
 export function runUserDelete(user: string, flags: MechanismFlags & ConfirmFlags): Promise<void> {
-  return withClient(flags, async (client) => {
+  return withClient(flags, async (client, _, { sasl }) => {
     const admin = client.admin()
     const mechanisms = (await existingCredentialsOf(admin, user, flags)).map(({ mechanism }) => mechanism)
     await confirmOnCluster(`delete the password of user ${user} for ${mechanisms.join(' and ')}?`, flags)
-    for (const mechanism of mechanisms) await admin.deleteScramCredential({ user, mechanism })
+    // A user who deletes itself loses its connections with the credential in use, so that one goes last.
+    const inOrder = mechanisms.toSorted(
+      (a, b) => Number(a === sasl?.mechanism) - Number(b === sasl?.mechanism),
+    )
+    for (const mechanism of inOrder) await admin.deleteScramCredential({ user, mechanism })
     await report(user, 'deleted', mechanisms, flags)
   })
 }

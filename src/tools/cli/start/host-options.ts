@@ -1,9 +1,11 @@
 /** Derives the options of each broker of a host from those of `lograft start`, which describe the first. */
 import { hostname } from 'node:os'
+import type { BrokerEvent } from '../../../base/event.ts'
 import { furtherBrokerDirectory } from '../../../broker/storage/host-directory.ts'
 import type { DirectoryIdentity } from '../../../broker/storage/identity.ts'
+import { checkPeerPort, closedPortEvent, fallbackTlsListener } from '../../../config/exposure.ts'
 import { isWildcard, primaryOf } from '../../../config/listeners.ts'
-import { controllerAddress } from '../../../config/peer-security.ts'
+import { controllerAddress, PeerPortUnsecured, peerSecurityOf } from '../../../config/peer-security.ts'
 import { firstIdOf, portsOfSlots, slotOf } from '../../supervisor/layout.ts'
 import { UsageError } from '../errors.ts'
 import type { BrokerOptions } from '../start-options.ts'
@@ -20,6 +22,35 @@ export function isStandalone(options: BrokerOptions, { voters, seeds }: Remember
   const hasPeers =
     options.peerPort !== null || options.voters.length + options.join.length + voters.length > 0
   return !hasPeers && seeds.every(({ id }) => firstIdOf(id) === options.nodeId)
+}
+
+/**
+ * Makes a host standalone if it names only itself as a voter, and may not open its peer ports to other machines.
+ * @throws Refused INVALID_CONFIG
+ */
+export function withoutOpenPorts(
+  options: BrokerOptions,
+  remembered: Remembered,
+  onEvent: (event: BrokerEvent) => void,
+): BrokerOptions {
+  const { nodeId, settings, listeners } = options
+  const standalone = { ...options, voters: [] }
+  const [voter, ...others] = options.voters
+  if (voter?.id !== nodeId || others.length > 0 || !isStandalone(standalone, remembered)) return options
+  const address = { host: peerHosts(options, remembered).peerHost, port: voter.port }
+  try {
+    checkPeerPort(
+      settings,
+      address,
+      peerSecurityOf(settings, fallbackTlsListener(address, listeners)),
+      listeners,
+    )
+    return options
+  } catch (error) {
+    if (!(error instanceof PeerPortUnsecured)) throw error
+    onEvent(closedPortEvent(voter.port, error))
+    return standalone
+  }
 }
 
 /** For each slot, the ports of its listeners, and last its peer port. @throws UsageError */

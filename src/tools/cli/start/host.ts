@@ -14,7 +14,7 @@ import type { BrokerOptions } from '../start-options.ts'
 import { printMessage, traceLines } from '../terminal.ts'
 import { checkMemory, forkConfiguredBroker, withFreePorts } from './child-brokers.ts'
 import { claimDirectory, securePeerPorts, setAside } from './host-data.ts'
-import { hostPorts, isStandalone, optionsOfBroker } from './host-options.ts'
+import { hostPorts, isStandalone, optionsOfBroker, withoutOpenPorts } from './host-options.ts'
 import { startFailureOf } from './open-broker.ts'
 import { printReady, reportFigures, type StartContext, stopWithinMs } from './process.ts'
 
@@ -45,11 +45,12 @@ function sizeOf(options: BrokerOptions): { readonly count: number; readonly stor
 }
 
 /** @throws StartFailed, CommandError */
-export async function runHost(options: BrokerOptions, context: StartContext): Promise<void> {
+export async function runHost(given: BrokerOptions, context: StartContext): Promise<void> {
   const { log, stopped, permanentCode } = context
-  const { count, storedIds } = sizeOf(options)
-  checkLimits(options, count)
-  const remembered = orStartFailure(options, () => claimDirectory(new NodeDisk(), options, storedIds))
+  const { count, storedIds } = sizeOf(given)
+  checkLimits(given, count)
+  const remembered = orStartFailure(given, () => claimDirectory(new NodeDisk(), given, storedIds))
+  const options = orStartFailure(given, () => withoutOpenPorts(given, remembered, log.write))
   if (isStandalone(options, remembered))
     orStartFailure(options, () => securePeerPorts(options.settings, furtherBrokersDirectory(options.dataDir)))
   const slots = await withFreePorts([

@@ -47,6 +47,26 @@ async function start(t: Test, protocols: readonly string[], settings: SettingVal
   return { brokers, url, install, whoIs }
 }
 
+t.test('without TLS, HTTP takes the passwords of a SASL_SSL listener only if it is told to', async (t) => {
+  const beside = (settings: SettingValues) =>
+    start(t, ['PLAINTEXT', 'SASL_SSL'], { ...storesOf(''), ...plainUsers('sasl_ssl'), ...settings })
+  const bob = basic('bob', 'secret')
+  const { whoIs, brokers } = await beside({})
+  const refused = await whoIs(null, bob)
+  t.match(refused, { status: 403, body: { detail: /users of the listener SASL_SSL.*lograft.http.tls=true/ } })
+  t.ok(brokers.events.some(({ event }) => event === 'http.restricted'))
+  const anonymous = await beside({ 'lograft.http.allow.anonymous': true })
+  t.match((await anonymous.whoIs(null, bob)).body, { principal: 'User:ANONYMOUS' })
+  for (const [mode, scheme] of [
+    ['true', /^https:/],
+    ['false', /^http:/],
+  ] as const) {
+    const told = await beside({ 'lograft.http.tls': mode })
+    t.match(told.url, scheme)
+    t.match((await told.whoIs(null, bob)).body, { principal: 'User:bob' })
+  }
+})
+
 t.test('HTTP follows a listener that requires certificates, and probes need none', async (t) => {
   const { url, whoIs, brokers } = await start(t, ['SSL'], {
     ...storesOf('listener.name.ssl.'),

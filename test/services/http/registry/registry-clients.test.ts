@@ -106,7 +106,7 @@ t.test('a first schema is compatible, and a mistake of the broker is none of the
 
   const app = fastify()
   app.addHook('onRequest', async (request, reply) => {
-    const withoutAcls = { authorizer: null } as CallerEnvironment
+    const withoutAcls = { authorizer: () => null } as CallerEnvironment
     setCaller(
       request,
       new HttpCaller(withoutAcls, reply, { principal: 'User:ANONYMOUS' } as HttpIdentity, request.ip),

@@ -203,17 +203,6 @@ t.test(
   },
 )
 
-t.test(
-  'a secured single node keeps its port for brokers closed, and a secured cluster does not',
-  async (t) => {
-    const { broker } = apache.singleSasl
-    t.strictSame(containerOptions(broker).voters, [])
-    t.match(warningsOf(broker), /port 29093 stays closed.*lograft\.peer\.secret\.file/)
-    t.equal(containerOptions({ ...broker, LOGRAFT_LOGRAFT_PEER_SECRET_FILE: '/secret' }).voters.length, 1)
-    t.equal(containerOptions({ ...broker, KAFKA_CONTROLLER_QUORUM_VOTERS: '1@a:1,2@b:1' }).voters.length, 2)
-  },
-)
-
 t.test('an invalid value is reported with its variable', async (t) => {
   for (const [variable, value] of Object.entries({
     KAFKA_NUM_PARTITIONS: 'x',
