@@ -83,11 +83,11 @@ export function createPeerNetwork(wiring: PeerWiring): PeerNetwork | null {
   const { hasController, onConnected, onDialed, onUnknownSender, onRefusedByCaller } = wiring
   const { voters, seeds } = dataDirectory.identity
   if (peer.port === null && voters.length === 0 && seeds.length === 0) return null
-  const electionTimeoutMs = settings.get('lograft.election.timeout.ms')
+  const expectedClusterId = settings.get('lograft.cluster.id')
   const founding = new Founding({
     clock: world.clock,
     dataDirectory,
-    electionTimeoutMs,
+    expectsCluster: expectedClusterId !== '',
     onEvent,
   })
   return new PeerNetwork({
@@ -95,7 +95,7 @@ export function createPeerNetwork(wiring: PeerWiring): PeerNetwork | null {
     directory: dataDirectory,
     levels: features,
     image,
-    expectedClusterId: settings.get('lograft.cluster.id'),
+    expectedClusterId,
     secret: peer.secret,
     settings: peerSettingsOf(settings),
     inbox: peerInbox(host, dataDirectory, founding, onEvent),

@@ -20,7 +20,7 @@ t.test('a single broker starts only on the data of its cluster, and writes nothi
   }),
 )
 
-t.test('empty controllers neither found a cluster nor join a different one, but join their own', (t) =>
+t.test('empty controllers found no cluster, but join their own', (t) =>
   SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
     await cluster.start()
     const clusterId = cluster.machine(1).broker?.clusterId
@@ -38,11 +38,15 @@ t.test('empty controllers neither found a cluster nor join a different one, but 
     )
 
     for (const id of [1, 2]) cluster.machine(id).kill()
-    await cluster.start(1, 2)
+    void cluster.start(1, 2)
     await cluster.pass(5000)
-    t.notOk(cluster.machine(3).isUp, 'the others have founded a cluster without the setting')
+    t.notOk(
+      cluster.machines.some(({ isUp }) => isUp),
+      'one controller with the setting keeps the others from founding',
+    )
+    t.strictSame(cluster.eventsOf(3, 'cluster.founding.waits'), [])
 
-    await cluster.stop(1, 2)
+    for (const id of [1, 2]) cluster.machine(id).kill()
     for (const mount of mounts.slice(0, 2)) mount()
     await cluster.start(1, 2)
     t.equal((await starts[2])?.clusterId, clusterId)

@@ -23,32 +23,45 @@ async function loseTwoDisks(cluster: SimulatedCluster): Promise<() => void> {
   }
 }
 
-t.test('three new controllers found a cluster without a grace period', (t) =>
+t.test('three new controllers found a cluster at once', (t) =>
   run(async (cluster) => {
     await cluster.start()
     t.ok(cluster.clock.monotonic() < 1000)
   }),
 )
 
-t.test('two new controllers found a cluster while the third is down, which joins later', async (t) => {
+t.test('two new controllers wait for the third, and name it', async (t) => {
   for (const isPoweredOff of [false, true]) {
     await run(async (cluster) => {
       if (isPoweredOff) cluster.net.powerOff('n3')
-      await cluster.start(1, 2)
-      await cluster.start(3)
+      const started = cluster.start(1, 2)
+      await cluster.pass(2 * longMs)
+      t.strictSame(serving(cluster), [])
+      t.match(cluster.eventsOf(1, 'cluster.founding.waits'), [
+        { message: /^this broker waits for controller 3 at n3:\d+\./, peers: [3] },
+      ])
+      await Promise.all([started, cluster.start(3)])
       await cluster.createTopic('orders', 3)
       t.equal(await cluster.produce('orders', ['a']), 0)
     })
   }
 })
 
-t.test('a controller that joins late votes although another one is stalled', (t) =>
+t.test('four of five new controllers found no cluster', (t) =>
+  SimulatedCluster.run({ brokers: 5, controllers: 5 }, async (cluster) => {
+    const started = cluster.start(1, 2, 3, 4)
+    await cluster.pass(longMs)
+    t.strictSame(serving(cluster), [])
+    await Promise.all([started, cluster.start(5)])
+  }),
+)
+
+t.test('a founded cluster starts with a majority', (t) =>
   run(async (cluster) => {
+    await cluster.start()
+    await cluster.stop()
     await cluster.start(1, 2)
-    cluster.machine(2).pause()
-    await cluster.pass(3000)
-    await cluster.start(3)
-    t.ok(cluster.machine(3).isUp, 'brokers 1 and 3 have elected a controller, which has registered broker 3')
+    t.strictSame(serving(cluster), [1, 2])
   }),
 )
 
@@ -139,16 +152,15 @@ t.test('refused controllers found a new cluster once the third has an empty disk
   }),
 )
 
-t.test('the limit: while the third is down they found a new cluster, which leaves its data alone', (t) =>
+t.test('two empty disks found no cluster while the third controller is down', (t) =>
   run(async (cluster) => {
     const giveDisksBack = await loseTwoDisks(cluster)
     await cluster.stop(3)
-    await cluster.start(1, 2)
-    const third = cluster.start(3)
+    void cluster.start(1, 2)
     await cluster.pass(longMs)
-    t.strictSame(serving(cluster), [1, 2])
+    t.strictSame(serving(cluster), [])
     giveDisksBack()
-    await Promise.all([third, cluster.start(1)])
+    await cluster.start()
     t.strictSame(await cluster.consume('orders'), ['0 old'])
   }),
 )

@@ -51,9 +51,15 @@ t.test('the voters return to the target when the controller fails during a decom
   }),
 )
 
-t.test('a founder that never started can be removed, and so can the active controller', (t) =>
+t.test('a founder that never registered can be removed, and so can the active controller', (t) =>
   SimulatedCluster.run({ brokers: 5 }, async (cluster) => {
-    await cluster.start(1, 2, 4, 5)
+    const started = cluster.start(1, 2, 4, 5)
+    void cluster.machine(3).start()
+    while (!cluster.events.some(({ event }) => event === 'cluster.leader')) await cluster.pass(0.1)
+    cluster.machine(3).kill()
+    await started
+    const { brokers } = await cluster.withClient((client) => client.admin().describeBalancer())
+    t.notOk(brokers.some(({ nodeId }) => nodeId === 3))
     await decommission(cluster, 3)
     t.strictSame(await votersOf(cluster), [1, 2, 4])
     const { leader } = await quorumOf(cluster)

@@ -91,10 +91,14 @@ export class Accident {
       case 'restore':
         return this.#restore(mistake.outages)
       case 'missingVolumes':
-        return this.#bootWithoutVolumes(mistake.outages, async () => {
-          await this.#inject(startsAfter(mistake.outages))
-          await sleep(this.#options.context, mistake.forMs)
-        })
+        return this.#bootWithoutVolumes(
+          mistake.outages,
+          async () => {
+            await this.#inject(startsAfter(mistake.outages))
+            await sleep(this.#options.context, mistake.forMs)
+          },
+          mistake.absent,
+        )
       case 'smallerHost':
         return this.#bootWithoutVolumes(mistake.outages, () =>
           this.#runFirstBroker(mistake.outages, mistake.forMs),
@@ -132,9 +136,13 @@ export class Accident {
   }
 
   /** What a broker writes to the empty mount point disappears under the volume, which is therefore a snapshot. */
-  async #bootWithoutVolumes(outages: readonly Outage[], run: () => Promise<void>): Promise<void> {
-    const { cluster, injector } = this.#options
-    await this.#bringDown(outages)
+  async #bootWithoutVolumes(
+    outages: readonly Outage[],
+    run: () => Promise<void>,
+    absent: readonly Outage[] = [],
+  ): Promise<void> {
+    const { context, cluster, injector } = this.#options
+    await this.#bringDown([...outages, ...absent])
     for (const { node } of outages) this.#takeSnapshot(node)
     for (const { node } of outages) cluster.machine(node).wipeDisk()
     cluster.stateChecker.isRolledBack = true
@@ -143,9 +151,10 @@ export class Accident {
     const founder = cluster.machines.find(
       ({ broker }) => broker !== null && broker.clusterId !== this.#clusterId,
     )
-    if (founder !== undefined && this.#plan.namesCluster)
-      this.#options.context.recorder.violate(`accident-founded: ${founder.host} serves a second cluster`)
-    await this.#restore(outages)
+    const hasSurvivor = context.plan.voters.some((voter) => !outages.some(({ node }) => node === voter))
+    if (founder !== undefined && (this.#plan.namesCluster || hasSurvivor))
+      context.recorder.violate(`accident-founded: ${founder.host} serves a second cluster`)
+    await this.#restore([...outages, ...absent])
   }
 
   /** A rolling restart takes the next host down when this one is ready, so it must not be without its replicas. */

@@ -27,7 +27,13 @@ export type Mistake =
   /** The brokers of `outages` go down together. Those with a snapshot return with it. */
   | { readonly kind: 'restore'; readonly outages: readonly Outage[] }
   /** These brokers run on empty mount points for a while, and then get their volumes back. */
-  | { readonly kind: 'missingVolumes'; readonly outages: readonly Outage[]; readonly forMs: number }
+  | {
+      readonly kind: 'missingVolumes'
+      readonly outages: readonly Outage[]
+      /** These keep their volumes, but are down meanwhile. */
+      readonly absent?: readonly Outage[]
+      readonly forMs: number
+    }
   /** The snapshots run on other machines for a while. In a drill, their `--voters` name each other. */
   | { readonly kind: 'clone'; readonly isDrill: boolean; readonly forMs: number }
   /**
@@ -151,7 +157,11 @@ function mistakeOf(
   const draw = random.below(10)
   if (draw < 3) return restoreOf(brokers)
   if (draw < 6) return restoreOf(some.slice(0, brokers.length - 1))
-  if (draw < 8) return { mistake: { kind: 'missingVolumes', outages: outagesOf(some), forMs }, snapshots: [] }
+  if (draw < 8) {
+    const outages = outagesOf(some)
+    const absent = outagesOf(random.chance(0.5) ? brokers.filter((node) => !some.includes(node)) : [])
+    return { mistake: { kind: 'missingVolumes', outages, absent, forMs }, snapshots: [] }
+  }
   const isDrill = random.chance(0.5)
   const cloned = isDrill ? pick([voters, brokers], random) : some.slice(0, 1)
   return { mistake: { kind: 'clone', isDrill, forMs }, snapshots: snapshotsOf(cloned) }

@@ -103,6 +103,22 @@ export const accidentBugs: readonly Bug[] = [
     edits: [edit('broker/cluster/peer-wiring', "settings.get('lograft.cluster.id')", "''")],
   },
   {
+    name: 'a majority of empty controllers founds a cluster while the other one is down',
+    caughtBy: /accident-founded/,
+    seed: 0,
+    scenario: accident({
+      mistake: { kind: 'missingVolumes', outages: outages(100, 1, 2), absent: outages(100, 3), forMs: 3000 },
+      namesCluster: false,
+    }),
+    edits: [
+      edit(
+        'broker/cluster/founding',
+        "(outcome) => outcome === 'accepted')",
+        "(outcome) => outcome === 'accepted' || outcome === 'unreachable')",
+      ),
+    ],
+  },
+  {
     name: 'copies of all controllers start beside their originals',
     caughtBy: /accident-clone/,
     seed: 0,
