@@ -49,7 +49,7 @@ export type { BrokerStorage, DiskPlan, UnrepairedDamage } from '../src/protocol/
 export type { BrokerVitals } from '../src/protocol/apis/describe-vitals.ts'
 export type { Admin, AdminOptions, ClusterDescription, LogDir } from './admin/admin.ts'
 export type { NewAcl } from './admin/admin-acls.ts'
-export type { BalancedBroker, BalancerDescription, BalancerMove } from './admin/admin-balancer.ts'
+export type { BalancedBroker, BalancerDescription, BalancerMove, ShortTopic } from './admin/admin-balancer.ts'
 export type { ConfigEntry, ConfigResource, ConfigValue } from './admin/admin-configs.ts'
 export type { DiscardedHistory, DiscardHistoriesOptions } from './admin/admin-discard-histories.ts'
 export type { FeatureDescription, UpdateFeaturesOptions } from './admin/admin-features.ts'

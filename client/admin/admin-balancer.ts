@@ -18,6 +18,17 @@ export interface BalancerDescription {
   readonly waiting: number
   /** The number of partitions that have two replicas on one host. */
   readonly sharingHost: number
+  /** The topics with fewer than three replicas, except those whose replication factor was chosen. */
+  readonly shortTopics: readonly ShortTopic[]
+}
+
+export interface ShortTopic {
+  readonly topic: string
+  /**
+   * 'growing' to three replicas; 'blocked', for the reason in the balancer's explanation; 'waiting' for three running
+   * hosts or for feature level 10; or 'kept', because it was created below that level.
+   */
+  readonly growth: string
 }
 
 export interface BalancedBroker {
@@ -39,7 +50,7 @@ export interface BalancedBroker {
 export interface BalancerMove extends TopicPartition {
   readonly from: readonly number[]
   readonly to: readonly number[]
-  /** 'absence', 'drain', 'disk' or 'balance'. */
+  /** 'absence', 'drain', 'growth', 'disk' or 'balance'. */
   readonly reason: string
 }
 
@@ -48,12 +59,12 @@ export function describeBalancer(cluster: Cluster): Promise<BalancerDescription>
   return cluster.retry(what, async () => {
     const response = await cluster.request('any', DescribeBalancer, {})
     expectNoError(response.errorCode, what, response.errorMessage)
-    const { state, explanation, moves, waiting, sharingHost } = response
+    const { state, explanation, moves, waiting, sharingHost, shortTopics } = response
     const brokers = response.brokers.map((broker) => ({
       ...broker,
       diskPercent: broker.diskPercent < 0 ? null : broker.diskPercent,
     }))
-    return { state, explanation, brokers, moves, waiting, sharingHost }
+    return { state, explanation, brokers, moves, waiting, sharingHost, shortTopics }
   })
 }
 

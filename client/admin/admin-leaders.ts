@@ -77,7 +77,7 @@ export async function transferLeadership(
       partition,
       replicas: [to, ...replicas.filter((id) => id !== to)],
     }))
-  await alterPartitionReassignments(cluster, reordered)
+  await alterPartitionReassignments(cluster, reordered, { keepsFactor: true })
   await awaitReassignments(cluster, reordered, { timeoutMs: cluster.settings.callTimeoutMs })
   await electLeaders(cluster, transfers, 'preferred')
   await awaitLeaders(cluster, transfers)

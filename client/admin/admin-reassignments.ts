@@ -24,19 +24,24 @@ export interface OngoingReassignment extends TopicPartition {
   readonly removing: readonly number[]
 }
 
-/** Starts reassignments. `awaitReassignments` waits for their completion. */
+/**
+ * Starts reassignments. `awaitReassignments` waits for their completion. With `keepsFactor`, a broker that supports
+ * KIP-860 refuses to change the number of replicas, which may have grown since the caller has read it.
+ */
 export async function alterPartitionReassignments(
   cluster: Cluster,
   moves: readonly Reassignment[],
+  { keepsFactor = false } = {},
 ): Promise<void> {
   await retryFailedItems(cluster, 'reassignment of partitions', moves, async (left) => {
-    const response = await cluster.request('controller', AlterPartitionReassignments, {
+    const response = await cluster.request('controller', AlterPartitionReassignments, (version) => ({
       timeoutMs: cluster.settings.requestTimeoutMs,
+      ...(version >= 1 && { allowReplicationFactorChange: !keepsFactor }),
       topics: [...groupByTopic(left)].map(([name, list]) => ({
         name,
         partitions: list.map(({ partition, replicas }) => ({ partitionIndex: partition, replicas })),
       })),
-    })
+    }))
     expectNoError(response.errorCode, 'reassignment of partitions', response.errorMessage)
     const rows = new Map(
       response.responses.flatMap(({ name, partitions }) =>

@@ -113,7 +113,7 @@ class Drain {
     )
   }
 
-  /** Ignores topics that were deleted in the meantime. After a target was removed, a later poll chooses another one. */
+  /** Ignores topics that were deleted in the meantime. After a target was removed or a topic has grown, a later poll plans again. */
   async #start(moves: readonly Move[]): Promise<void> {
     for (const move of moves) {
       const tried = [...(this.#tried.get(partitionName(move)) ?? []), ...addedBy(move)]
@@ -127,12 +127,16 @@ class Drain {
     }
     await this.#executor.start(moves).catch((cause: unknown) => {
       const errors = failuresOf(cause).filter(({ code }) => code !== 'UNKNOWN_TOPIC_OR_PARTITION')
-      if (errors.length > 0 && !this.#toleratesConflict(errors, 'INVALID_REPLICA_ASSIGNMENT')) throw cause
+      if (
+        errors.length > 0 &&
+        !this.#toleratesConflict(errors, 'INVALID_REPLICA_ASSIGNMENT', 'INVALID_REPLICATION_FACTOR')
+      )
+        throw cause
     })
   }
 
-  #toleratesConflict(errors: readonly KafkaError[], conflictCode: string): boolean {
-    return errors.every(({ code }) => code === conflictCode) && ++this.#conflicts <= conflictsMax
+  #toleratesConflict(errors: readonly KafkaError[], ...conflictCodes: string[]): boolean {
+    return errors.every(({ code }) => conflictCodes.includes(code)) && ++this.#conflicts <= conflictsMax
   }
 
   /** @throws KafkaError when only partitions without a leader to copy from have been left for half of `callTimeoutMs` */

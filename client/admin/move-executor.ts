@@ -59,8 +59,9 @@ export class MoveExecutor {
 
   async start(moves: readonly Move[]): Promise<void> {
     const requests = moves.map(({ topic, partition, to }) => ({ topic, partition, replicas: to }))
+    const keepsFactor = moves.every(({ from, to }) => from.length === to.length)
     try {
-      if (moves.length > 0) await alterPartitionReassignments(this.cluster, requests)
+      if (moves.length > 0) await alterPartitionReassignments(this.cluster, requests, { keepsFactor })
     } finally {
       // A request that has failed may have started some of its moves.
       const activeAtMs = this.cluster.clock.monotonic()

@@ -36,6 +36,7 @@ export class ImageEffects implements ImageListener {
   partitionsCreated(topic: Topic): void {
     reportUnusableConfigs(topic, this.#options.onEvent)
     this.#options.reconciler.partitionsCreated(topic)
+    this.#options.membership.balancer.partitionsCreated(topic)
   }
 
   replicasMoved(topic: Topic, indexes: Iterable<number>): void {
@@ -66,6 +67,7 @@ export class ImageEffects implements ImageListener {
   levelChanged(): void {
     void this.#options.features.levelChanged()
     this.#options.reconciler.levelChanged()
+    this.#options.membership.balancer.wake()
   }
 
   brokersChanged(): void {

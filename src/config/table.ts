@@ -70,7 +70,7 @@ export const table = {
   'default.replication.factor': int(
     3,
     'The default replication factor of a new topic. Unless it is set, a cluster with fewer hosts ' +
-      'puts one replica on each.',
+      'puts one replica on each, and raises the topic to three when it has three hosts.',
   ),
   'delete.topic.enable': boolean(true, 'Whether topics can be deleted.'),
   'lograft.partitions.max': int(
@@ -429,7 +429,7 @@ export const table = {
   ),
   'lograft.balancer.enable': boolean(
     false,
-    'Whether the controller moves replicas and leaders by itself: off absent brokers and full disks, and onto new brokers. Drains are carried out either way.',
+    'Whether the controller moves replicas and leaders by itself: off absent brokers and full disks, and onto new brokers. Drains and the growth of topics to three replicas are carried out either way.',
     { scope: 'dynamic', since: 4 },
   ),
   'lograft.balancer.absence.ms': long(
@@ -449,7 +449,7 @@ export const table = {
   ),
   'lograft.balancer.bytes.per.second': long(
     52_428_800,
-    "What each broker may send and receive per second for the balancer's moves and for drains. A move finishes only if this exceeds what producers write to the partition.",
+    "What each broker may send and receive per second for the balancer's moves, for drains and for the growth of topics. A move finishes only if this exceeds what producers write to the partition.",
     { min: 1000, scope: 'dynamic', since: 4 },
   ),
   'lograft.reassignments.max': int(

@@ -12,18 +12,19 @@ import { evenOutTraffic, preferLeader } from './leader-traffic.ts'
  * What a plan improves, in this order. A replica moves only if that serves one of its aims.
  *
  *     evacuate   replaces the replicas on leaving brokers, and no others
+ *     growth     adds the replicas of a higher factor, all or none, and moves no others
  *     disks      moves the largest replicas off the brokers that have an excess
  *     replicas   evacuates too; spreads each partition over hosts and racks, each topic over brokers, and all replicas
  *     leaders    spreads the preferred leaders of each topic, and of all topics, which copies nothing
  *     successors does so only for the partitions whose preferred leader is leaving
  *     traffic    spreads the preferred leaders by what producers write
  */
-export type Aim = 'evacuate' | 'disks' | 'replicas' | 'leaders' | 'successors' | 'traffic'
+export type Aim = 'evacuate' | 'growth' | 'disks' | 'replicas' | 'leaders' | 'successors' | 'traffic'
 
 export interface Goal {
   readonly brokers: readonly PlanBroker[]
   readonly aims: readonly Aim[]
-  /** With the aim 'replicas', partitions with fewer replicas get this many. */
+  /** With the aims 'growth' and 'replicas', partitions with fewer replicas get this many. */
   readonly replicationFactor?: number | undefined
 }
 
@@ -46,6 +47,8 @@ export function* planMoves(partitions: readonly PlanPartition[], goal: Goal): St
   const unplaced = new Set<PartitionDraft>()
   yield* layout.add(partitions)
   if (aims.includes('evacuate')) yield* placeEach(layout, unplaced, (draft) => evacuate(layout, draft))
+  if (aims.includes('growth'))
+    yield* placeEach(layout, unplaced, (draft) => grow(layout, draft, replicationFactor))
   if (aims.includes('disks')) yield* relieveDisks(layout)
   if (aims.includes('replicas')) {
     yield* placeEach(layout, unplaced, (draft) => spreadOverDomains(layout, draft, replicationFactor))
@@ -103,6 +106,21 @@ function evacuate(layout: PlannedLayout, draft: PartitionDraft): boolean {
     if (target !== undefined) layout.move(draft, leaving, target)
   }
   return draft.to.every((id) => layout.isStaying(id))
+}
+
+/** Returns false, and changes nothing, when too few hosts have disk space. */
+function grow(layout: PlannedLayout, draft: PartitionDraft, factor: number): boolean {
+  const chosen = [...draft.to]
+  while (chosen.length < factor) {
+    const next = lowest(
+      layout.brokers.filter((id) => layout.onHost(chosen, id) === 0 && layout.fits(draft, id, 'hardLimit')),
+      (a, b) => layout.inRack(chosen, a) - layout.inRack(chosen, b) || layout.compareLoad(draft, a, b),
+    )
+    if (next === undefined) return false
+    chosen.push(next)
+  }
+  layout.place(draft, chosen)
+  return true
 }
 
 /** Moves the largest replicas first, because that takes the fewest moves. */

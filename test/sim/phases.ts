@@ -1,6 +1,7 @@
 /** The phases before and after the faults, see simulation.ts. */
 import { partitionName, type TopicPartition } from '../../client/base/partition.ts'
 import { clusterPartition, clusterTopicId } from '../../src/broker/partitions/internal-topics.ts'
+import { holdBackHosts } from './balancer/growth.ts'
 import type { Cluster } from './cluster.ts'
 import { ClusterClient } from './cluster-client.ts'
 import { type Context, sleep } from './context.ts'
@@ -36,11 +37,13 @@ export class Phases {
     for (const [i, machine] of this.#cluster.machines.entries()) machine.fillDisk(plan.freeBytes?.[i] ?? null)
     await this.#startAll()
     const client = new ClusterClient(this.#context, 'creator')
+    const grows = plan.balancer?.growth !== undefined
+    if (grows) await this.eventually('the small cluster', () => holdBackHosts(client, plan, true))
     for (const { name, partitions, replicas, configs } of plan.topics) {
       const topic = {
         name,
         numPartitions: partitions,
-        replicationFactor: replicas,
+        replicationFactor: grows ? -1 : replicas,
         assignments: [] as [],
         configs: Object.entries(configs).map(([config, value]) => ({ name: config, value })),
       }

@@ -32,6 +32,8 @@ export interface BalancerPlan {
   /** Whether an operator reassigns partitions too, to any brokers. */
   readonly hasOperator: boolean
   readonly drains: boolean
+  /** The topics are created without a factor while only the first `hosts` get replicas. The others follow after `afterMs`. */
+  readonly growth?: { readonly hosts: number; readonly afterMs: number }
 }
 
 export interface Plan extends Features {

@@ -22,7 +22,7 @@ import { ProcessClock } from '../../src/testkit/world/process-clock.ts'
 import { SeededRandom } from '../../src/testkit/world/seeded-random.ts'
 import { VirtualClock } from '../../src/testkit/world/virtual-clock.ts'
 import { Accident } from './accidents/accident.ts'
-import { drainBrokers, Healing } from './balancer/healing.ts'
+import { drainBrokers, growCluster, Healing } from './balancer/healing.ts'
 import { check } from './checker/check.ts'
 import type { Anomaly } from './checker/history.ts'
 import { Cluster } from './cluster.ts'
@@ -302,7 +302,7 @@ class Simulation {
 
   #startWorkloads(topics: TopicStates): Promise<void>[] {
     const context = this.#context
-    const { clients } = this.#plan
+    const { clients, balancer } = this.#plan
     const several = (count: number, start: (i: number) => Promise<void>): Promise<void>[] =>
       Array.from({ length: count }, (_, i) => start(i))
     return [
@@ -315,7 +315,8 @@ class Simulation {
       ...several(clients.groupMembers, (i) => joinGroup(context, `member-${i}`, 'shared')),
       ...several(clients.offsetListers, (i) => listOffsets(context, `lister-${i}`)),
       ...several(clients.metadataReaders, (i) => requestMetadata(context, `watcher-${i}`)),
-      ...several(this.#plan.balancer?.drains === true ? 1 : 0, () => drainBrokers(context)),
+      ...several(balancer?.drains === true ? 1 : 0, () => drainBrokers(context)),
+      ...(balancer?.growth === undefined ? [] : [growCluster(context, balancer.growth.afterMs)]),
       ...several(clients.deletesRecords ? 1 : 0, () => deleteRecords(context, 'trimmer')),
       ...several(clients.managesTopics ? 1 : 0, () => manageTopics(context, 'administrator', topics)),
     ]

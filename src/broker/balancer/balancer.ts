@@ -1,7 +1,7 @@
 /**
  * Carries out the decisions of policy.ts while this broker is the active controller. All that must outlast a failover
  * is in the metadata log: which brokers are draining, and which reassignments are the balancer's. The plan is only a
- * cache. It runs no timer while it is off and has no drain or move to finish.
+ * cache. It runs no timer while it is off and has no drain, growth or move to finish.
  * @see docs/internals/balancer.md
  */
 
@@ -22,6 +22,7 @@ import { chooseSuccessor } from '../controller/quorum-step.ts'
 import type { FullDisks } from '../health/full-disks.ts'
 import type { LeadershipTransfers } from '../leaders/leadership-transfers.ts'
 import { keyOf } from '../partitions/partition-table.ts'
+import { canGrow, hasUnchosenFactor, isShort, needsGrowth, type ShortTopic, shortTopics } from './growth.ts'
 import {
   type BalancerDecision,
   type BrokerView,
@@ -62,6 +63,13 @@ const reviewRounds = 5
 const planningShare = 0.05
 const transferMs = 2000
 
+const unknownStatus = {
+  state: 'unknown',
+  explanation: 'no controller has responded',
+  waiting: 0,
+  brokers: [],
+}
+
 export class Balancer {
   readonly #options: BalancerOptions
   readonly #scope: TaskScope
@@ -93,7 +101,7 @@ export class Balancer {
     this.wake()
   }
 
-  /** To be called when settings or brokers have changed. */
+  /** To be called when settings, brokers or the feature level have changed. */
   wake(): void {
     if (!this.#isStarted || this.#isRunning) return
     this.#scope.spawn(async () => {
@@ -107,8 +115,13 @@ export class Balancer {
     })
   }
 
+  partitionsCreated(topic: Topic): void {
+    if (needsGrowth(topic)) this.wake()
+  }
+
   peerConnected(id: number): void {
     this.#presence.peerConnected(id)
+    this.wake()
   }
 
   /** Every broker notes this, so that a new controller yields as its predecessor did. */
@@ -116,15 +129,15 @@ export class Balancer {
     if (this.#isOn) this.#operatorActedMs = this.#options.world.clock.monotonic()
   }
 
-  /** Asks the active controller what its balancer is doing. */
-  async describe(): Promise<BalancerStatus> {
-    const { calls, clusterLog } = this.#options
+  /** Asks the active controller what its balancer is doing. The short topics come from this broker's image. */
+  async describe(): Promise<BalancerStatus & { readonly shortTopics: readonly ShortTopic[] }> {
+    const { calls, clusterLog, image } = this.#options
     const { leaderId } = clusterLog.replica
     const response =
       leaderId < 0 ? undefined : await calls.call(leaderId, balancerCalls.status, {}).catch(ignoreRefusal)
-    return (
-      response ?? { state: 'unknown', explanation: 'no controller has responded', waiting: 0, brokers: [] }
-    )
+    const status = response ?? unknownStatus
+    const growth = status.state === 'blocked' ? 'blocked' : 'growing'
+    return { ...status, shortTopics: shortTopics(image, this.#canGrow ? growth : 'waiting') }
   }
 
   /** The brokers that should be controllers, as far as this broker knows. */
@@ -140,10 +153,16 @@ export class Balancer {
     return this.#options.settings.get('lograft.balancer.enable')
   }
 
+  get #canGrow(): boolean {
+    const { image, peers } = this.#options
+    return canGrow(image, (id) => peers.isAlive(id))
+  }
+
   get #hasWork(): boolean {
     const { image } = this.#options
     const isDraining = [...image.brokers.values()].some((broker) => broker.isDraining === true)
-    return this.#isOn || isDraining || balancerMoves(image).length > 0
+    if (this.#isOn || isDraining || balancerMoves(image).length > 0) return true
+    return this.#canGrow && [...image.topics.all()].some(needsGrowth)
   }
 
   get #isController(): boolean {
@@ -239,7 +258,9 @@ export class Balancer {
 
   *#partitions(usage: Usage, earlier: Usage | null): Steps<PartitionView[]> {
     const views: PartitionView[] = []
+    const mayGrow = this.#canGrow
     for (const topic of this.#options.image.topics.all()) {
+      const grows = mayGrow && hasUnchosenFactor(topic)
       for (const partition of topic.placements.keys()) {
         const key = keyOf(topic.id, partition)
         const move = topic.reassignments.get(partition)
@@ -250,6 +271,7 @@ export class Balancer {
           replicas: move?.to ?? topic.placements[partition] ?? [],
           reassignment: move === undefined ? null : { by, from: move.from },
           health: this.#healthOf(topic, partition),
+          shouldGrow: grows && isShort(topic, partition),
           bytes: usage.bytes.get(key) ?? 0,
           traffic: earlier === null ? 0 : trafficBetween(earlier, usage, key),
         })
@@ -310,7 +332,7 @@ export class Balancer {
   /** Resolves with false when the partition has changed since the move was planned. */
   async #start(topic: Topic, { partition: index, from, to, reason }: ReasonedMove): Promise<boolean> {
     const health = this.#healthOf(topic, index)
-    const isForced = reason === 'absence' || reason === 'drain'
+    const isForced = reason === 'absence' || reason === 'drain' || reason === 'growth'
     if (isForced ? health === 'leaderless' : health !== 'inSync') return false
     const why = reasonTexts[reason]
     if (

@@ -2,7 +2,7 @@
 
 import { countHosts, hostOf, sharingHost } from '../../base/hosts.ts'
 import type { Steps } from '../../base/steps.ts'
-import type { MoveReason } from '../../machines/cluster/state.ts'
+import { fullFactor, type MoveReason } from '../../machines/cluster/state.ts'
 import { type DiskBudget, type DiskUsage, diskBudget, noSpace } from '../../planner/disk-budget.ts'
 import { type PlanBroker, type PlanPartition, Tally } from '../../planner/layout.ts'
 import { type Aim, addedBy, type Move, planMoves } from '../../planner/plan.ts'
@@ -26,10 +26,12 @@ export interface PartitionView extends Required<Omit<PlanPartition, 'isPinned' |
     readonly from: readonly number[]
   } | null
   readonly health: 'inSync' | 'degraded' | 'leaderless'
+  /** Nobody has chosen its replication factor, and the cluster has the hosts for a higher one. */
+  readonly shouldGrow?: boolean
 }
 
 export interface BalancerView {
-  /** When false, only drains are carried out. */
+  /** When false, only drains and growth are carried out. */
   readonly isEnabled: boolean
   readonly diskPercent: number
   /** An operator has reassigned a partition recently. */
@@ -80,7 +82,10 @@ export function* decide(view: BalancerView): Steps<BalancerDecision> {
     const cause = `${missingHosts} of ${hosts} hosts are down at once (${brokerNames(missing)})`
     return decided(urgent, `${cause}: start their brokers, or drain those that will not return`)
   }
-  if (urgent.length > 0 || !view.isEnabled) return decided(urgent)
+  if (urgent.length > 0) return decided(urgent)
+  const growth = yield* planner.grow()
+  obstacles.push(...growth.obstacles)
+  if (growth.moves.length > 0 || !view.isEnabled) return decided(growth.moves)
   if (view.isOperatorActive || census.hasOperatorMove)
     return decided(
       [],
@@ -185,6 +190,23 @@ class Planner {
     return { moves: first.concat(second), obstacles }
   }
 
+  /** Raises the replication factors that nobody has chosen. */
+  *grow(): Steps<{ moves: ReasonedMove[]; obstacles: string[] }> {
+    const { partitions, brokers } = this.#view
+    if (!partitions.some(({ shouldGrow }) => shouldGrow)) return { moves: [], obstacles: [] }
+    const plan = yield* this.#plan(
+      'growth',
+      ({ shouldGrow = false, health, reassignment }) =>
+        shouldGrow && health !== 'leaderless' && reassignment === null,
+    )
+    const moves = plan.moves.map((move): ReasonedMove => ({ ...move, reason: 'growth' }))
+    // A broker whose report is late may well have the space.
+    const isMeasured = brokers.every(({ presence, disk }) => disk !== null || !isConnected(presence))
+    const { length } = plan.unplaced
+    const obstacle = `${length} partition${length === 1 ? '' : 's'} cannot grow to ${fullFactor} replicas until enough hosts have disk space`
+    return { moves, obstacles: length > 0 && isMeasured ? [obstacle] : [] }
+  }
+
   /** Plans moves that nothing forces. They touch only healthy partitions, and none that an operator has put on one host. */
   *improve(aim: Aim, reason: MoveReason): Steps<ReasonedMove[]> {
     if (aim === 'disks' && this.overfull.length === 0) return []
@@ -211,7 +233,8 @@ class Planner {
       partitions.push({ ...partition, isPinned: !mayMove(partition) })
       yield
     }
-    return yield* planMoves(partitions, { brokers: this.#brokers, aims: [aim] })
+    const replicationFactor = aim === 'growth' ? fullFactor : undefined
+    return yield* planMoves(partitions, { brokers: this.#brokers, aims: [aim], replicationFactor })
   }
 }
 

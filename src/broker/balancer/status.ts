@@ -22,18 +22,22 @@ export const reasonTexts: Readonly<Record<MoveReason, string>> = {
   disk: 'to relieve a full disk',
   balance: 'to spread replicas evenly',
   leaders: 'to spread leaders by traffic',
+  growth: 'to reach three replicas',
 }
 
 export interface BalancerProgress {
   readonly isOn: boolean
-  /** It is on, or has a drain or a move to finish. */
+  /** It is on, or has a drain, a growth or a move to finish. */
   readonly hasWork: boolean
   /** null while none is current. */
   readonly decision: BalancerDecision | null
   readonly running: readonly { readonly reason: MoveReason }[]
 }
 
-const off = { state: 'off', explanation: 'lograft.balancer.enable is false, so only drains are carried out' }
+const off = {
+  state: 'off',
+  explanation: 'lograft.balancer.enable is false, so replicas move only for drains and growth',
+}
 
 export function summarize(progress: BalancerProgress): Pick<BalancerStatus, 'state' | 'explanation'> {
   const { isOn, hasWork, decision, running } = progress

@@ -5,7 +5,6 @@
 import { hasSnapshotPolicy, ineffectiveLimits } from '../../base/cleanup-policy.ts'
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
-import { countHosts } from '../../base/hosts.ts'
 import { uuidOf } from '../../base/uuid.ts'
 import type { MemoryUse } from '../../config/memory-budget.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -23,7 +22,7 @@ import {
   afterTopicRemovals,
 } from '../../machines/cluster/protected-topics.ts'
 import { checkScramEnabled } from '../../machines/cluster/scram.ts'
-import type { ClusterState } from '../../machines/cluster/state.ts'
+import { type ClusterState, fullFactor } from '../../machines/cluster/state.ts'
 import type { Acl, AclFilter } from '../../protocol/acl.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
 import { snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
@@ -39,6 +38,7 @@ import type { Reconciler } from '../replicas/reconciler.ts'
 import type { ClusterLog } from './cluster-log.ts'
 import type { Commands } from './commands.ts'
 import type { Controller, TopicToCreate } from './controller.ts'
+import { usableHosts } from './new-topic.ts'
 
 /** The same block size as in Kafka. */
 const producerIdsPerBlock = 1000
@@ -369,14 +369,15 @@ export class ClusterController implements Controller {
 
   machineTopic(name: string): TopicToCreate {
     const { image, settings, controllers } = this.#options
-    // The replication factor is permanent, so also count draining brokers, and controllers that have not registered yet.
+    // Controllers that have not registered yet count, because they are about to.
     const awaited = controllers.filter((id) => !image.brokers.has(id) && !image.retired.has(id))
     return {
       name,
       partitions: settings.get(
         name === groupsTopicName ? 'offsets.topic.num.partitions' : 'transaction.state.log.num.partitions',
       ),
-      replicationFactor: Math.min(3, countHosts(image.brokers.values()) + awaited.length),
+      replicationFactor: Math.min(fullFactor, usableHosts(image) + awaited.length),
+      isDefaultFactor: true,
       assignment: null,
       // Segments are small, because only whole segments below the newest image of a machine can be removed.
       configs: new Map([

@@ -2,7 +2,8 @@
 import { Refused } from '../../base/errors.ts'
 import { countHosts } from '../../base/hosts.ts'
 import type { Settings } from '../../config/settings.ts'
-import type { ClusterState } from '../../machines/cluster/state.ts'
+import { isEnabled } from '../../machines/cluster/features.ts'
+import { type ClusterState, fullFactor, openBrokers } from '../../machines/cluster/state.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
 import { isSnapshotsTopic, snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 import { hasMachine, metadataTopicName } from '../partitions/internal-topics.ts'
@@ -38,22 +39,33 @@ export function defaultTopic(broker: TopicCreator, name: string): TopicToCreate 
   return {
     name,
     partitions: broker.settings.get('num.partitions'),
-    replicationFactor: defaultReplicationFactor(broker),
+    ...(name === schemasTopicName ? unchosenFactor(broker.image) : defaultFactor(broker)),
     assignment: null,
     configs: new Map(),
     validateOnly: false,
   }
 }
 
+interface Factor {
+  readonly replicationFactor: number
+  readonly isDefaultFactor: boolean
+}
+
+/** The replication factor of a topic whose request names none. */
+export function defaultFactor({ settings, image }: Pick<TopicCreator, 'settings' | 'image'>): Factor {
+  if (settings.describe('default.replication.factor').source === 'default') return unchosenFactor(image)
+  return { replicationFactor: settings.get('default.replication.factor'), isDefaultFactor: false }
+}
+
+/** Fits the cluster, so that a single host does not refuse every topic. */
+function unchosenFactor(image: Readonly<ClusterState>): Factor {
+  return { replicationFactor: Math.min(fullFactor, Math.max(1, usableHosts(image))), isDefaultFactor: true }
+}
+
 /**
- * Lowers the built-in default to fit the cluster, so that a single host does not refuse every topic. Draining brokers
- * count, because the factor would outlast the drain: a topic that does not fit without them is refused.
+ * The hosts that a new topic is sized for. Where its factor cannot grow, it would outlast a drain, so draining brokers
+ * count there, and a topic that does not fit without them is refused.
  */
-export function defaultReplicationFactor({
-  settings,
-  image,
-}: Pick<TopicCreator, 'settings' | 'image'>): number {
-  const factor = settings.get('default.replication.factor')
-  const isSet = settings.describe('default.replication.factor').source !== 'default'
-  return isSet ? factor : Math.min(factor, Math.max(1, countHosts(image.brokers.values())))
+export function usableHosts(image: Readonly<ClusterState>): number {
+  return countHosts(isEnabled(image, 'replicaGrowth') ? openBrokers(image) : image.brokers.values())
 }

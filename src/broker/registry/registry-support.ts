@@ -1,7 +1,6 @@
 /** The broker's side of `RegistryHost` (src/services/registry/host.ts). */
 import { releaseAll } from '../../base/buffer-pool.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
-import { countHosts } from '../../base/hosts.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import type { Clock } from '../../io/world.ts'
 import { featureLevels, isEnabled, levelTooLow } from '../../machines/cluster/features.ts'
@@ -43,10 +42,6 @@ export class RegistrySupport {
 
   get topicId(): string | undefined {
     return this.#broker.image.topics.byName(schemasTopicName)?.id
-  }
-
-  get hostCount(): number {
-    return countHosts(this.#broker.image.brokers.values())
   }
 
   inTurn<Result>(write: () => Promise<Result>): Promise<Result> {

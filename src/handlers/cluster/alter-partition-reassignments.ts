@@ -1,5 +1,6 @@
 /** AlterPartitionReassignments: starts or cancels the move of partitions to other brokers. @source KIP-455 */
 import { Refused } from '../../base/errors.ts'
+import { checkFactorKept } from '../../machines/cluster/reassignments.ts'
 import { AlterPartitionReassignments } from '../../protocol/apis/alter-partition-reassignments.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
@@ -59,16 +60,12 @@ async function reassign(
 ): Promise<ErrorFields> {
   const topic = broker.image.topics.byName(name)
   if (topic === undefined) throw new Refused('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic '${name}'`)
-  const current = topic.reassignments.get(index)?.to ?? topic.placements[index]
-  if (current === undefined) {
+  if (topic.placements[index] === undefined) {
     throw new Refused('UNKNOWN_TOPIC_OR_PARTITION', `topic '${name}' has no partition ${index}`)
   }
-  if (!allowReplicationFactorChange && replicas !== null && replicas.length !== current.length) {
-    throw new Refused(
-      'INVALID_REPLICATION_FACTOR',
-      `${name}-${index} would have ${replicas.length} replicas instead of ${current.length}`,
-    )
-  }
-  await broker.controller.reassign({ topicId: topic.id, index, replicas })
+  const keepsFactor = !allowReplicationFactorChange
+  // The controller checks this too, unless it runs an older release.
+  if (keepsFactor && replicas !== null) checkFactorKept(topic, index, replicas)
+  await broker.controller.reassign({ topicId: topic.id, index, replicas, keepsFactor })
   return noError
 }

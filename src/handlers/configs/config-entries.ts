@@ -1,7 +1,7 @@
 /** Settings as DescribeConfigs returns them. @source KIP-133, KIP-226, KIP-569 */
 
 import type { Broker } from '../../broker/broker.ts'
-import { defaultReplicationFactor } from '../../broker/controller/new-topic.ts'
+import { defaultFactor } from '../../broker/controller/new-topic.ts'
 import { brokerDefaultOf, groupConfigRows } from '../../config/group-settings.ts'
 import { isKafkaTuning } from '../../config/kafka-settings.ts'
 import { formatListener } from '../../config/listeners.ts'
@@ -134,7 +134,7 @@ export function describeBroker(broker: Broker, keys: readonly string[] | null): 
       const synonyms = synonymsOf(broker.settings, name).map((one, rank) =>
         // The built-in factor adapts to the cluster, and tools create topics with the described one.
         name === 'default.replication.factor' && rank === 0
-          ? { ...one, value: String(defaultReplicationFactor(broker)) }
+          ? { ...one, value: String(defaultFactor(broker).replicationFactor) }
           : one,
       )
       return entry(name, row, synonyms, row.scope !== 'dynamic')

@@ -58,6 +58,7 @@ async function create(
     name: topic.name,
     partitions: topic.numPartitions === -1 ? defaults.partitions : topic.numPartitions,
     replicationFactor: topic.replicationFactor === -1 ? defaults.replicationFactor : topic.replicationFactor,
+    isDefaultFactor: defaults.isDefaultFactor === true && topic.replicationFactor === -1 && !hasAssignment,
     assignment: hasAssignment ? assignmentOf(topic) : null,
     configs: configsOf(broker, topic, defaults),
     validateOnly,

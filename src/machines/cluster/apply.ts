@@ -32,7 +32,7 @@ export function applyClusterChange(state: ClusterState, change: ClusterChange): 
       state.retired.add(change.id)
       return
     case 'topicCreated': {
-      const { name, id, placements, configs, isAutoCreated } = change
+      const { name, id, placements, configs, isAutoCreated, factorSource } = change
       state.topics.add({
         name,
         id,
@@ -43,10 +43,14 @@ export function applyClusterChange(state: ClusterState, change: ClusterChange): 
         hasPromptDefault: isEnabled(state, 'promptRetention'),
         epochFloor: state.epochFloors.get(name) ?? 0,
         ...(isAutoCreated === true && { isAutoCreated }),
+        ...(factorSource !== undefined && { factorSource }),
       })
       state.epochFloors.delete(name)
       return
     }
+    case 'factorChosen':
+      topicOf(state, change.id).factorSource = 'chosen'
+      return
     case 'tieredTopicDiscarded':
       state.formerlyTiered.add(change.id)
       return

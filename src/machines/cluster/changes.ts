@@ -9,7 +9,14 @@ import { aclsCodec } from './acl-layouts.ts'
 import { type CopiesChange, copiesChangeShape } from './copies.ts'
 import type { ReplicaAssignment } from './placement.ts'
 import { scramCredentialSetLayout, scramDeletionLayout } from './scram-layouts.ts'
-import { moveReasons, type Placement, type Reassignment, type RegisteredBroker } from './state.ts'
+import {
+  type FactorSource,
+  factorSources,
+  moveReasons,
+  type Placement,
+  type Reassignment,
+  type RegisteredBroker,
+} from './state.ts'
 
 export type ClusterChange =
   | { readonly type: 'clusterFormed'; readonly clusterId: string; readonly foundingLevel?: number }
@@ -25,8 +32,10 @@ export type ClusterChange =
       readonly placements: ReplicaAssignment
       readonly configs: ReadonlyMap<string, string>
       readonly isAutoCreated?: boolean
+      readonly factorSource?: FactorSource
     }
   | { readonly type: 'topicDeleted'; readonly id: string; readonly epochFloor?: number }
+  | { readonly type: 'factorChosen'; readonly id: string }
   | { readonly type: 'tieredTopicDiscarded'; readonly id: string }
   | { readonly type: 'tieredTopicForgotten'; readonly id: string }
   | { readonly type: 'partitionsAdded'; readonly id: string; readonly placements: ReplicaAssignment }
@@ -126,6 +135,12 @@ export function reasonOf(text: string): Pick<Reassignment, 'reason'> {
   return reason === undefined ? {} : { reason }
 }
 
+/** The field `factorSource` of a topic, which is stored as '' when it is absent. */
+export function factorSourceOf(text: string): { factorSource?: FactorSource } {
+  const factorSource = factorSources.find((one) => one === text)
+  return factorSource === undefined ? {} : { factorSource }
+}
+
 const same = <T>(fields: T): T => fields
 
 export const clusterChanges = changeCodec<ClusterChange>({
@@ -138,7 +153,7 @@ export const clusterChanges = changeCodec<ClusterChange>({
   brokerRegistered: { kind: 2, layout: layout(registrationShape, v0), toWire: same, fromWire: same },
   topicCreated: {
     kind: 3,
-    layout: layout({ ...topicShape, isAutoCreated: bool.tag(0) }, v0),
+    layout: layout({ ...topicShape, isAutoCreated: bool.tag(0), factorSource: string.tag(1) }, v0),
     toWire: (change) => ({
       ...change,
       placements: replicasOf(change.placements),
@@ -146,6 +161,7 @@ export const clusterChanges = changeCodec<ClusterChange>({
     }),
     fromWire: ({
       isAutoCreated,
+      factorSource,
       ...fields
     }: Wired<{
       name: string
@@ -153,9 +169,11 @@ export const clusterChanges = changeCodec<ClusterChange>({
       placements: { replicas: number[] }[]
       configs: Pairs
       isAutoCreated: boolean
+      factorSource: string
     }>) => ({
       ...fields,
       ...(isAutoCreated && { isAutoCreated }),
+      ...factorSourceOf(factorSource),
       placements: placementsOf(fields.placements),
       configs: configsOf(fields.configs),
     }),
@@ -166,6 +184,7 @@ export const clusterChanges = changeCodec<ClusterChange>({
     toWire: same,
     fromWire: same,
   },
+  factorChosen: { kind: 60, layout: layout({ id: uuid }, v0), toWire: same, fromWire: same },
   tieredTopicForgotten: { kind: 30, layout: layout({ id: uuid }, v0), toWire: same, fromWire: same },
   tieredTopicDiscarded: { kind: 31, layout: layout({ id: uuid }, v0), toWire: same, fromWire: same },
   partitionsAdded: {

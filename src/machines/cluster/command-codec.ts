@@ -75,6 +75,7 @@ const commands = changeCodec<ForwardedCommand>({
         partitionsMax: int32,
         unreachable: array(int32),
         isAutoCreated: bool.tag(0),
+        isDefaultFactor: bool.tag(1),
       },
       v0,
     ),
@@ -151,7 +152,10 @@ const commands = changeCodec<ForwardedCommand>({
   allocateProducerIds: { kind: 7, layout: layout({ count: int32 }, v0), toWire: same, fromWire: same },
   reassignPartition: {
     kind: 8,
-    layout: layout({ topicId: uuid, index: int32, replicas: array(int32).nullable }, v0),
+    layout: layout(
+      { topicId: uuid, index: int32, replicas: array(int32).nullable, keepsFactor: bool.tag(0) },
+      v0,
+    ),
     toWire: same,
     fromWire: same,
   },

@@ -56,6 +56,8 @@ export type ClusterCommand =
       /** null when `assignment` is given. */
       readonly partitions: number | null
       readonly replicationFactor: number | null
+      /** Nobody has chosen `replicationFactor`, so it grows with the cluster. */
+      readonly isDefaultFactor?: boolean
       readonly assignment: ReplicaAssignment | null
       readonly configs: ReadonlyMap<string, string>
       readonly isAutoCreated?: boolean
@@ -133,6 +135,8 @@ export type ClusterCommand =
       readonly index: number
       /** The new replicas, the preferred leader first; null cancels the reassignment in progress. */
       readonly replicas: readonly number[] | null
+      /** Refuses a change of the replication factor (KIP-860). Controllers below feature level 10 ignore it. */
+      readonly keepsFactor?: boolean
     }
   /** Sent by the partition's leader, once a majority has confirmed that it can continue without these members. */
   | {

@@ -97,6 +97,8 @@ export const featureLevels = {
   holdNotes: 9,
   /** Every controller keeps the protective configs. */
   protectiveConfigs: 9,
+  /** A topic records whether its replication factor was chosen, and the balancer raises one that was not. */
+  replicaGrowth: 10,
 } as const
 
 export type Feature = keyof typeof featureLevels

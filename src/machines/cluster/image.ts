@@ -10,6 +10,7 @@ import { aclsShape } from './acl-layouts.ts'
 import {
   configShape,
   configsOf,
+  factorSourceOf,
   pairsOf,
   placementsOf,
   reasonOf,
@@ -52,6 +53,7 @@ const imageLayout = layout(
         hasPromptDefault: bool.tag(0),
         epochFloor: int32.tag(1),
         isAutoCreated: bool.tag(2),
+        factorSource: string.tag(3),
       }),
     ),
     brokerConfigs: array(struct({ broker: string, configs: configShape })),
@@ -138,6 +140,7 @@ export const clusterImage = {
       hasPromptDefault,
       epochFloor,
       isAutoCreated,
+      factorSource,
     } of fields.topics) {
       state.topics.add({
         name,
@@ -147,6 +150,7 @@ export const clusterImage = {
         hasPromptDefault,
         epochFloor,
         ...(isAutoCreated && { isAutoCreated }),
+        ...factorSourceOf(factorSource),
         reassignments: new Map(
           reassignments.map(({ index, reason, ...one }) => [index, { ...one, ...reasonOf(reason) }]),
         ),

@@ -52,7 +52,7 @@ function tooFewHosts(state: Readonly<ClusterState>, factor: number): Refused {
     draining.length === 0
       ? ''
       : '; draining brokers do not count, so add a broker, or cancel the drain of ' +
-        `broker${draining.length === 1 ? '' : 's'} ${draining.join(', ')}. A decommission lowers the default factor`
+        `broker${draining.length === 1 ? '' : 's'} ${draining.join(', ')}`
   const hosts = countHosts(brokers)
   const plural = hosts === 1 ? '' : 's'
   const limit =

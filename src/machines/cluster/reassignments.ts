@@ -11,7 +11,16 @@ import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
 import { checkEnabled, isEnabled } from './features.ts'
 import { checkReplicas } from './placement.ts'
-import { type ClusterState, moveOf, type Placement, placementOf, type Reassignment } from './state.ts'
+import {
+  type ClusterState,
+  fullFactor,
+  intendedReplicas,
+  moveOf,
+  type Placement,
+  placementOf,
+  type Reassignment,
+  type Topic,
+} from './state.ts'
 
 type Command<T extends ClusterCommand['type']> = Extract<ClusterCommand, { type: T }>
 
@@ -44,6 +53,7 @@ export function reassignPartition(
   const from = current?.from ?? holders
   const to = replicas ?? from
   if (replicas !== null) checkReplicas(state, replicas, { holders })
+  if (replicas !== null && command.keepsFactor === true) checkFactorKept(topic, index, replicas)
   if (isSame(to, current?.to ?? holders)) {
     if (current?.reason === undefined) return unchanged
     // The operator takes over the balancer's move.
@@ -63,7 +73,30 @@ export function reassignPartition(
     const finished = { type: 'reassignmentFinished', topicId, index } as const
     return { changes: isReordering(placement, to) ? [started, finished] : [started], reply: null }
   }
-  return placed(command, reassigned(placement, { id: 0, from, to, isRepair: false }), true)
+  const { changes } = placed(command, reassigned(placement, { id: 0, from, to, isRepair: false }), true)
+  const isChoice =
+    replicas !== null && isEnabled(state, 'replicaGrowth') && endsGrowth(topic, index, replicas)
+  return { changes: isChoice ? [{ type: 'factorChosen', id: topicId }, ...changes] : changes, reply: null }
+}
+
+/**
+ * Whether a reassignment chooses a factor that growth would override. One that keeps the number of replicas chooses
+ * only brokers, as those of a rebalance do.
+ */
+function endsGrowth(topic: Topic, index: number, { length }: readonly number[]): boolean {
+  return (
+    topic.factorSource !== 'chosen' && length < fullFactor && length !== intendedReplicas(topic, index).length
+  )
+}
+
+/** @throws Refused INVALID_REPLICATION_FACTOR */
+export function checkFactorKept(topic: Topic, index: number, replicas: readonly number[]): void {
+  const factor = intendedReplicas(topic, index).length
+  if (replicas.length === factor) return
+  throw new Refused(
+    'INVALID_REPLICATION_FACTOR',
+    `${topic.name}-${index} would have ${replicas.length} replicas instead of ${factor}`,
+  )
 }
 
 /** Starts or redirects a move of the balancer. It never replaces an operator's reassignment. */
@@ -79,6 +112,9 @@ export function moveReplicas(state: Readonly<ClusterState>, command: Command<'mo
   const sharing = sharingHost(state.brokers, to)
   const isAllowed = to.every((id) => holders.includes(id) || (isOpen(id) && !sharing.includes(id)))
   if (isOperators(current) || !isAllowed || !isSame(command.from, current?.to ?? holders)) return ignored
+  // A choice in another partition of the topic leaves this revision as it was.
+  const isGrowth = to.length > command.from.length
+  if (isGrowth && state.topics.byId(command.topicId)?.factorSource === 'chosen') return ignored
   const reassignment = { id: 0, from: current?.from ?? holders, to, isRepair: false, reason }
   return { ...placed(command, reassigned(placement, reassignment)), reply: { isApplied: true } }
 }

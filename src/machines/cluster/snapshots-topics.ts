@@ -7,7 +7,7 @@ import { Refused } from '../../base/errors.ts'
 import { snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ReplicaAssignment } from './placement.ts'
-import type { ClusterState } from './state.ts'
+import type { ClusterState, FactorSource } from './state.ts'
 import { checkNewTopicName } from './topic-name.ts'
 
 /** The configs of a snapshots topic. It always syncs, because a snapshot replaces records that are then deleted. */
@@ -28,6 +28,7 @@ interface Accompanied {
   readonly name: string
   readonly id: string
   readonly placements: ReplicaAssignment
+  readonly factorSource?: FactorSource
 }
 
 export function keepsSnapshots(configs: ReadonlyMap<string, string>): boolean {
@@ -50,7 +51,8 @@ export function snapshotsTopicCreated(state: Readonly<ClusterState>, topic: Acco
       `topic '${topic.name}' holds the snapshots of '${owner.name}', and cannot have cleanup.policy=snapshot itself`,
     )
   }
-  return { type: 'topicCreated', name, id, placements: topic.placements, configs }
+  const { placements, factorSource } = topic
+  return { type: 'topicCreated', name, id, placements, configs, ...(factorSource && { factorSource }) }
 }
 
 /**

@@ -114,8 +114,14 @@ export interface Reassignment {
   readonly reason?: MoveReason
 }
 
-export const moveReasons = ['absence', 'drain', 'disk', 'balance', 'leaders'] as const
+export const moveReasons = ['absence', 'drain', 'disk', 'balance', 'leaders', 'growth'] as const
 export type MoveReason = (typeof moveReasons)[number]
+
+/** The replication factor to which a topic grows unless somebody has chosen one. */
+export const fullFactor = 3
+
+export const factorSources = ['default', 'chosen'] as const
+export type FactorSource = (typeof factorSources)[number]
 
 /** Which replicas a partition has had, if it was ever reassigned. */
 export interface PlacementHistory {
@@ -172,6 +178,11 @@ export interface Topic {
    * the queue is declared. Earlier releases drop this field, and the topic then counts as explicitly created.
    */
   readonly isAutoCreated?: boolean
+  /**
+   * Whether a request, a reassignment or a setting has chosen its replication factor. It is absent if that is unknown,
+   * because the topic was created below feature level 10.
+   */
+  factorSource?: FactorSource
 }
 
 /** All topics. The look-ups that decisions need take constant time. */
@@ -294,6 +305,11 @@ export function historyOf(topic: Topic, index: number): PlacementHistory {
 export function placementOf(topic: Topic, index: number): Placement {
   const { revision, members } = historyOf(topic, index)
   return { revision, members, reassignment: topic.reassignments.get(index) ?? null }
+}
+
+/** The replicas that a partition has once its reassignment, if any, is finished. */
+export function intendedReplicas(topic: Topic, index: number): readonly number[] {
+  return topic.reassignments.get(index)?.to ?? topic.placements[index] ?? []
 }
 
 /** The reassignment of a partition that an operator or the balancer has asked for. An operator may cancel it. */

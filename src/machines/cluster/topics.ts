@@ -11,7 +11,7 @@ import { checkEnabled, isEnabled } from './features.ts'
 import { checkAssignment, place } from './placement.ts'
 import { afterTopicRemovals } from './protected-topics.ts'
 import { keepsSnapshots, snapshotsTopicCreated } from './snapshots-topics.ts'
-import type { ClusterState, Topic } from './state.ts'
+import type { ClusterState, FactorSource, Topic } from './state.ts'
 import { configsToSet, storedTopicConfig } from './stored-configs.ts'
 import { checkTiering } from './tiered-topics.ts'
 import { checkNewTopicName } from './topic-name.ts'
@@ -59,7 +59,13 @@ export function createTopic(
     partitions: placements.length,
     replicationFactor: placements[0]?.length ?? 0,
   }
-  const topic = { name: command.name, id: command.freshId, placements }
+  const factorSource: FactorSource = command.isDefaultFactor === true ? 'default' : 'chosen'
+  const topic = {
+    name: command.name,
+    id: command.freshId,
+    placements,
+    ...(isEnabled(state, 'replicaGrowth') && { factorSource }),
+  }
   const changes: ClusterChange[] = [
     {
       type: 'topicCreated',

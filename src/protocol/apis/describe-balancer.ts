@@ -1,6 +1,16 @@
 import { api, array, bool, int16, int32, string } from '../notation.ts'
 
 /**
+ * What becomes of a topic with fewer than three replicas:
+ *
+ *     growing   the balancer is adding replicas, or is about to
+ *     blocked   the balancer cannot add them, and its explanation says why
+ *     waiting   the cluster lacks three running hosts, or feature level 10
+ *     kept      it was created below that level, so its factor may have been chosen, and stays
+ */
+export type GrowthState = 'growing' | 'blocked' | 'waiting' | 'kept'
+
+/**
  * A lograft-only API. It reports each broker's host, which brokers are being drained of their replicas, and what the
  * replica balancer is doing (docs/operations.md).
  */
@@ -39,10 +49,12 @@ export const DescribeBalancer = api({
       partition: int32,
       from: array(int32),
       to: array(int32),
-      /** 'absence', 'drain', 'disk' or 'balance'. */
+      /** 'absence', 'drain', 'growth', 'disk' or 'balance'. */
       reason: string,
     }).or([]),
     /** The number of partitions that have two replicas on one host. */
     sharingHost: int32.or(0),
+    /** The topics with fewer than three replicas, except those whose factor was chosen. `growth` is a `GrowthState`. */
+    shortTopics: array({ topic: string, growth: string }).tag(0),
   },
 })

@@ -27,8 +27,6 @@ export interface RegistryHost {
   readonly stateBytesMax?: number
   /** The id of the topic `_schemas`; undefined while it does not exist. */
   readonly topicId: string | undefined
-  /** The number of hosts that the registered brokers are on. */
-  readonly hostCount: number
   /** Runs a write when it is this broker's turn. */
   inTurn<Result>(write: () => Promise<Result>): Promise<Result>
   /** Reads what this broker's replica knows to be committed, if it has one. That needs no quorum. */

@@ -9,7 +9,6 @@ import { GatewayClient } from '../gateway/gateway-client.ts'
 import type { RawRecord } from './host.ts'
 
 const partition = 0
-const replicasMax = 3
 /** How long a read waits for a leader, and then for each batch of records. */
 const leaderWaitMs = 5000
 const createTimeoutMs = 10_000
@@ -32,15 +31,14 @@ export class SchemasLog {
     })
   }
 
-  /** @param hostCount each replica needs a host of its own @throws KafkaError */
-  async create(hostCount: number): Promise<void> {
+  /** @throws KafkaError */
+  async create(): Promise<void> {
     if (this.#gateway.hasTopic(topic)) return
-    const replicationFactor = Math.min(replicasMax, hostCount)
     const configs = { 'retention.ms': '-1', 'retention.bytes': '-1' }
     try {
       await this.#client
         .admin({ timeoutMs: createTimeoutMs })
-        .createTopics([{ name: topic, partitions: 1, replicationFactor, configs }])
+        .createTopics([{ name: topic, partitions: 1, configs }])
     } catch (error) {
       if (!(error instanceof KafkaError) || error.code !== 'TOPIC_ALREADY_EXISTS') throw error
     }

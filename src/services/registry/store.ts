@@ -91,9 +91,7 @@ export class SchemaStore {
     const outcome = this.#writing.then(async () => {
       // Queued writes fail together, instead of each after its own timeout.
       if (this.#failure !== earlierFailure) throw this.#failure
-      await this.#options.log
-        .create(this.#options.host.hostCount)
-        .catch((error: unknown) => this.#fail(error))
+      await this.#options.log.create().catch((error: unknown) => this.#fail(error))
       return await this.#options.host.inTurn(() => this.#write(decide))
     })
     this.#writing = outcome.catch(() => {}).finally(() => this.#queuedWrites--)

@@ -1,6 +1,6 @@
 /** Creates the topics that a cluster starts with. */
 import { Refused } from '../../base/errors.ts'
-import { defaultReplicationFactor } from '../../broker/controller/new-topic.ts'
+import { defaultFactor } from '../../broker/controller/new-topic.ts'
 import type { LocalBroker } from '../../broker/local-broker.ts'
 import { plainValues } from '../../config/plain-values.ts'
 import type { KitContext } from './kit-context.ts'
@@ -35,7 +35,7 @@ export async function createMissingTopic(
     await broker.controller.createTopic({
       name,
       partitions: partitions ?? broker.settings.get('num.partitions'),
-      replicationFactor: replicationFactor ?? defaultReplicationFactor(broker),
+      ...(replicationFactor === undefined ? defaultFactor(broker) : { replicationFactor }),
       assignment: null,
       configs: new Map(Object.entries(plainValues(texts))),
       validateOnly: false,

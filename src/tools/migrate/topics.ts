@@ -182,7 +182,7 @@ export async function findTopicChanges(
       )
     return [
       ...(pair.target === undefined
-        ? [creation(context.target, pair, present.replicationFactor, changes)]
+        ? [creation(context, pair, present.replicationFactor, changes)]
         : await alterations(context, pair, changes)),
       ...notes.map((text) => noteOn(pair, text)),
     ]
@@ -231,17 +231,13 @@ function defaultsOf(
 }
 
 function creation(
-  target: Side,
+  { target, replicationFactor }: TopicContext,
   pair: TopicPair,
-  replicationFactor: number,
+  expectedFactor: number,
   configs: Configs,
 ): MigrationFinding {
   const partitions = pair.source.partitions.length
-  const parts = [
-    counted(partitions, 'partition'),
-    `replication factor ${replicationFactor}`,
-    ...textOf(configs),
-  ]
+  const parts = [counted(partitions, 'partition'), `replication factor ${expectedFactor}`, ...textOf(configs)]
   return changeTo(pair, `create with ${parts.join(', ')}`, () =>
     target.call(createRight, (admin) =>
       admin.createTopics([{ name: pair.name, partitions, replicationFactor, configs }]),

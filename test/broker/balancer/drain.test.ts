@@ -122,20 +122,16 @@ t.test('a target that dies while another one still copies replaces no live repli
   }),
 )
 
-t.test('a drain does not lower the default replication factor, also not that of an internal topic', (t) =>
+t.test('a topic that is created during a drain fits the other hosts, and grows when it is cancelled', (t) =>
   BalancedCluster.run({ hosts: 'abc', settings }, async (cluster) => {
-    const create = (name: string) => cluster.admin((admin) => admin.createTopics([{ name }]))
     await cluster.admin((admin) => admin.drainBroker(3))
-    for (const name of ['orders', '__consumer_offsets', '__transaction_state']) {
-      await t.rejects(create(name), {
-        code: 'INVALID_REPLICATION_FACTOR',
-        message: /factor 3 is more than the 2 brokers.*cancel the drain of broker 3/,
-      })
-    }
+    await cluster.admin((admin) => admin.createTopics([{ name: 'orders' }, { name: '__consumer_offsets' }]))
+    t.strictSame(await cluster.counts(), [3, 3, 0])
+    await t.rejects(cluster.sim.createTopic('chosen', 3), {
+      code: 'INVALID_REPLICATION_FACTOR',
+      message: /factor 3 is more than the 2 brokers.*cancel the drain of broker 3/,
+    })
     await cluster.admin((admin) => admin.cancelDrain(3))
-    await create('orders')
-    t.match(await cluster.admin((admin) => admin.describeTopics(['orders'])), [
-      { partitions: [{ replicas: { length: 3 } }] },
-    ])
+    await cluster.untilCounts(3, 3, 3)
   }),
 )

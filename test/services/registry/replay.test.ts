@@ -24,7 +24,6 @@ function storeOf(...subjects: string[]) {
       clock: new VirtualClock(),
       recordLevel: levelOf(true),
       topicId: 'first',
-      hostCount: 1,
       readLocal: read,
       close: () => {},
     },

@@ -17,6 +17,16 @@ import type { OnCallOptions } from '../life-cycle/on-call.ts'
 import type { BalancerPlan } from '../plan.ts'
 import { imageOn } from '../replica-views.ts'
 import { notInForce, partitionsIn } from '../settlement.ts'
+import { holdBackHosts, ungrown } from './growth.ts'
+
+/** Ends the drains that have kept the cluster small. If the faults prevent that, `Healing` does it afterwards. */
+export async function growCluster(context: Context, afterMs: number): Promise<void> {
+  const client = new ClusterClient(context, 'grower')
+  await sleep(context, afterMs)
+  while (!context.isStopping && (await holdBackHosts(client, context.plan, false)) !== null)
+    await sleep(context, 100)
+  client.close()
+}
 
 /** Drains one random broker after the other, and cancels each drain after a while. */
 export async function drainBrokers(context: Context): Promise<void> {
@@ -82,7 +92,7 @@ export class Healing {
       return `n${unsteady.nodeId} is ${unsteady.isDraining ? 'draining' : unsteady.presence}`
     }
     return balancer.state === 'balanced'
-      ? this.#misplaced(image)
+      ? (ungrown(image) ?? this.#misplaced(image))
       : `${balancer.state}: ${balancer.explanation}`
   }
 
@@ -91,7 +101,11 @@ export class Healing {
     if (this.#plan.hasOperator) return null
     for (const { key, members, founders, reassignment } of partitionsIn(image)) {
       const replicas = reassignment?.to ?? members.map(brokerOf)
-      if (replicas.length !== founders.length || sharingHost(image.brokers, replicas).length > 0)
+      const isUnchosen = image.topics.byName(key.replace(/-\d+$/, ''))?.factorSource === 'default'
+      if (
+        replicas.length !== (isUnchosen ? 3 : founders.length) ||
+        sharingHost(image.brokers, replicas).length > 0
+      )
         return `${key} was created on ${founders.join(' ')}, and is now on ${replicas.join(' ')}`
     }
     return null

@@ -25,10 +25,19 @@ export function balancerPlanFor(seed: number): Plan {
       ...(random.chance(0.6) ? hostFailure(onHost, outage) : flapping(pick(onHost, random), outage)),
     )
   }
+  const drains = !plan.startsAtPreviousLevel && random.chance(0.4)
+  const growing = random.fork('growth')
+  const growth =
+    !plan.startsAtPreviousLevel && growing.chance(0.5)
+      ? { hosts: pick([1, 1, 2], growing), afterMs: growing.below(durationMs) }
+      : undefined
   return {
     ...plan,
-    balancer: { hosts, hasOperator, drains: !plan.startsAtPreviousLevel && random.chance(0.4) },
-    topics: plan.topics.map((topic) => ({ ...topic, replicas: Math.min(topic.replicas, 3) })),
+    balancer: { hosts, hasOperator, drains, ...(growth && { growth }) },
+    topics: plan.topics.map((topic) => ({
+      ...topic,
+      replicas: growth?.hosts ?? Math.min(topic.replicas, 3),
+    })),
     settings: {
       ...plan.settings,
       'lograft.balancer.enable': true,

@@ -36,6 +36,19 @@ export const balancerBugs: readonly Bug[] = [
     ],
   },
   {
+    name: 'a topic keeps the one replica that nobody has chosen',
+    caughtBy: /the balancer at rest: .* has not grown/,
+    seed: 0,
+    scenario: (plan) => {
+      const { balancer, ...cluster } = onHosts([1, 2, 3, 4])(plan)
+      return {
+        ...cluster,
+        ...(balancer && { balancer: { ...balancer, growth: { hosts: 1, afterMs: 500 } } }),
+      }
+    },
+    edits: [edit('broker/balancer/growth', "factorSource === 'default'", 'false')],
+  },
+  {
     name: 'the balancer chooses the successor of an absent controller, but does not store it',
     caughtBy: /healing without .* the controllers are/,
     seed: 1,

@@ -53,11 +53,18 @@ const Balancer = Type.Object({
       partition: Type.Integer(),
       from: Type.Array(Type.Integer()),
       to: Type.Array(Type.Integer()),
-      reason: Type.String({ description: 'absence, drain, disk or balance' }),
+      reason: Type.String({ description: 'absence, drain, growth, disk or balance' }),
     }),
   ),
   waiting: Type.Integer({ description: 'planned moves that have not started' }),
   sharingHost: Type.Integer({ description: 'partitions with two replicas on one host' }),
+  shortTopics: Type.Array(
+    Type.Object({
+      topic: Type.String(),
+      growth: Type.String({ description: 'growing, blocked, waiting or kept' }),
+    }),
+    { description: 'topics with fewer than three replicas, unless their factor was chosen' },
+  ),
 })
 
 const Replica = Type.Object({

@@ -2,7 +2,12 @@
 import { isDynamicStore } from '../../../config/scoped-names.ts'
 import { isTiered } from '../../../config/tiered-configs.ts'
 import { newestLevel } from '../../../machines/cluster/features.ts'
-import { type ClusterState, emptyClusterState } from '../../../machines/cluster/state.ts'
+import {
+  type ClusterState,
+  emptyClusterState,
+  fullFactor,
+  intendedReplicas,
+} from '../../../machines/cluster/state.ts'
 import { newModernGroup } from '../../../machines/groups/modern/group.ts'
 import { emptyGroupsState, type GroupsState, newestMs } from '../../../machines/groups/state.ts'
 import { restoreSourceConfig } from '../../../protocol/apis/restore-partitions.ts'
@@ -40,6 +45,8 @@ export function restoredCluster(old: Readonly<ClusterState>, target: NewCluster)
     state.topics.add({
       ...topic,
       placements,
+      // Nobody has chosen one replica for a topic that had three or more.
+      ...(intendedReplicas(topic, 0).length >= fullFactor && { factorSource: 'default' }),
       configs,
       reassignments: new Map(),
       histories: new Map(),

@@ -36,6 +36,7 @@ import { CommandError } from '../errors.ts'
 import { findFailingUploads, printFailingUploads } from '../failing-uploads.ts'
 import { brokerNames, count, nullIfUnknown } from '../format.ts'
 import { findFullBrokers, printFullBrokers } from '../full-brokers.ts'
+import { growthLines, growthProblemsOf, growthStatusOf } from '../growth-status.ts'
 import { explainReassignments, printReassignments } from '../reassignment-waits.ts'
 import {
   printThrottledTopics,
@@ -84,7 +85,7 @@ async function reportStatus(connections: Cluster, options: ClientOptions, flags:
     nullIfUnavailable(controller.describeQuorum()),
     nullIfUnavailable(controller.listPartitionReassignments()),
     nullIfUnavailable(controller.describeFeatures()),
-    nullIfUnavailable(controller.describeBalancer()),
+    nullIfUnavailable(reports.describeBalancer()),
     nullIfRefused(connections.runInScope('describeStorage', { timeoutMs: reportsTimeoutMs }, reportStorage)),
     nullIfRefused(reports.describeVitals()),
   ])
@@ -270,6 +271,7 @@ function toStatus({
         ({ nodeId, shouldVote }) => shouldVote && quorum?.observers.some((one) => one.nodeId === nodeId),
       )
       .map(({ nodeId }) => nodeId),
+    growth: growthStatusOf(balancer, new Set(known.keys())),
     balancer: balancer && { state: balancer.state, explanation: balancer.explanation },
     reassignments: explainReassignments(reassignments, { brokers: cluster.brokers, topics, feature }),
     throttledTopics: throttledTopicsOf(configs),
@@ -288,6 +290,7 @@ function problemsOf({
   sharingHost,
   controllersSharingHost,
   controllersWithoutVote,
+  growth,
 }: Status): string[] {
   const some = (rows: readonly unknown[], what: string) =>
     rows.length === 0 ? [] : [`${count(rows.length, 'partition')} ${what}`]
@@ -301,6 +304,7 @@ function problemsOf({
     ...controllersWithoutVote.map((nodeId) => `controller ${nodeId} has no vote yet`),
     ...some(leaderless, 'without a leader'),
     ...some(underReplicated, 'under-replicated'),
+    ...growthProblemsOf(growth),
     ...some(underMinInSync, 'below min.insync.replicas'),
     ...some(withoutSpace, 'without a majority that has disk space'),
     ...some(withoutMajority, 'without a majority for acks=all'),
@@ -379,6 +383,12 @@ async function printStatus(status: Status): Promise<void> {
   await printSlowBrokers(status.brokers)
   if (status.quorum !== null) await printQuorum(status.quorum)
   await printHosts(status)
+  const growth = growthLines(
+    status.growth,
+    (status.featureLevel ?? 0) >= featureLevels.replicaGrowth,
+    rowsMax,
+  )
+  if (growth.length > 0) await print(['', ...growth])
   await printStorageProblems(status, rowsMax)
   await printPartitions('without a leader', leaderless)
   await printPartitions(

@@ -3,6 +3,7 @@ import { BrokerRefused, KafkaError } from '../../../../client/client.ts'
 import { throwErrors } from '../../../../client/internal.ts'
 import { isInternalTopic } from '../../../broker/partitions/internal-topics.ts'
 import { schemasTopicName } from '../../../protocol/schemas-topic.ts'
+import { nullIfRefused } from '../../../services/http/admin/full-brokers.ts'
 import { declarationText } from '../../../testkit/embedded/declaration/declaration-text.ts'
 import type { TopicOptions } from '../../../testkit/embedded/options.ts'
 import { declarableConfigs, isQueue } from '../apply/topic-difference.ts'
@@ -36,15 +37,19 @@ export function runTopicExport(names: readonly string[], flags: ClientFlags): Pr
       printWarning(
         `the file omits the attempts, backoff and dead-letter topic of ${count(queues, 'queue')}, which are configs of a group`,
       )
-    const topics = states.map(topicOf)
+    const { shortTopics = [] } = (await nullIfRefused(admin.describeBalancer())) ?? {}
+    // In a file, a factor that has yet to grow would become a choice.
+    const unchosen = new Set(shortTopics.flatMap(({ topic, growth }) => (growth === 'kept' ? [] : topic)))
+    const topics = states.map((state) =>
+      topicOf(unchosen.has(state.name) ? { ...state, replicationFactors: [] } : state),
+    )
     return flags.json === true ? printJson({ topics }) : printBytes(Buffer.from(declarationText(topics)))
   })
 }
 
 function topicOf(state: TopicState): TopicOptions {
   const { name, partitions, replicationFactors, overrides, configs } = state
-  const isUniform = replicationFactors.length === 1
-  if (!isUniform)
+  if (replicationFactors.length > 1)
     printWarning(`the file omits the replication factor of ${name}, which differs between its partitions`)
   for (const config of overrides.keys())
     if (!Object.hasOwn(configs, config))
@@ -52,7 +57,7 @@ function topicOf(state: TopicState): TopicOptions {
   return {
     name,
     partitions,
-    ...(isUniform && { replicationFactor: replicationFactors[0] }),
+    ...(replicationFactors.length === 1 && { replicationFactor: replicationFactors[0] }),
     configs: declarableConfigs(state),
   }
 }

@@ -21,6 +21,7 @@ and all replicas in sync, at least min.insync.replicas. No partition may have tw
 host, and no host two controllers. A replica that a reassignment is still copying does not count,
 nor does min.insync.replicas of a topic whose configs you may not describe. A new or replaced
 controller must have its vote. No broker may be slow or degraded because of its CPU, disk or link.
+No topic may be growing to three replicas; one that cannot grow is only named.
 
 --check also asks each leader, and counts a partition as without a leader unless that one confirms.`,
     )
@@ -222,7 +223,7 @@ function addClusterRebalance(cluster: Command): void {
       `
 Clients can use a partition while it moves. Ctrl-C cancels the moves in progress and removes the
 throttle; completed moves stay, and the same command continues. It also removes the throttle of a
-rebalance that was killed.
+rebalance that was killed. It first waits for topics that are growing to three replicas.
 
 In order of priority, the plan puts the replicas of each partition on different hosts and in as many
 racks as possible (if every broker has broker.rack), spreads each topic evenly, and spreads all

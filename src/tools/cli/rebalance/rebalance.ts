@@ -8,7 +8,6 @@ import {
   availableLogDirs,
   failuresOf,
   MoveExecutor,
-  nullWithoutBalancer,
   partitionName,
   partitionNames,
   readDisks,
@@ -21,6 +20,7 @@ import type { Clock } from '../../../io/world.ts'
 import { addedBy, isSameOrder } from '../../../planner/plan.ts'
 import { CommandError } from '../errors.ts'
 import { duration } from '../format.ts'
+import { describeAfterGrowth } from './await-growth.ts'
 import { MoveQueue } from './move-queue.ts'
 import { MoveThrottle } from './move-throttle.ts'
 import { bytesToCopy, type Proposal, propose, type RebalanceRequest, type SizedMove } from './proposal.ts'
@@ -75,9 +75,9 @@ export async function rebalance(
 ): Promise<RebalanceResult | null> {
   const { client, signal, observer } = context
   const reader = client.admin({ signal })
+  const balancer = await describeAfterGrowth(reader, context.clock, options, (text) => observer.warn(text))
   const layout = await reader.withCluster(readLayout)
   const brokers = [...layout.brokers.keys()]
-  const balancer = await nullWithoutBalancer(reader.describeBalancer())
   const proposal = propose(layout, await reader.withCluster(readDisks), options, balancer?.brokers)
   const throttle = new MoveThrottle(client.admin(), options.throttle)
   await throttle.inspect([...new Set([...layout.partitions.values()].map(({ topic }) => topic))], brokers)

@@ -102,11 +102,15 @@ async function read(topic: string): Promise<[key: string, value: number][]> {
 
 await startNode(1, {})
 const compacted = { 'cleanup.policy': 'compact', 'segment.ms': '300', 'min.cleanable.dirty.ratio': '0.01' }
-await admin.createTopics([
+const topics = [
   { name: 'bulk', partitions: 4 },
   { name: 'ledger', partitions: 2 },
   { name: 'balances', partitions: 2, configs: compacted },
-])
+  { name: '__consumer_offsets' },
+  { name: '__transaction_state' },
+]
+// A factor that nobody has chosen would grow without the command.
+await admin.createTopics(topics.map((topic) => ({ ...topic, replicationFactor: 1 })))
 const bulk = Array.from({ length: 200 }, (_, n) => ({
   topic: 'bulk',
   partition: n % 4,

@@ -1,0 +1,70 @@
+/** What `cluster status` says about replicas and controllers that could be three and are fewer. */
+import type { BalancedBroker, BalancerDescription } from '../../../client/client.ts'
+import { hostOf } from '../../base/hosts.ts'
+import { groupBy } from '../../base/maps.ts'
+import { fullFactor } from '../../machines/cluster/state.ts'
+import type { GrowthState } from '../../protocol/apis/describe-balancer.ts'
+import { isSnapshotsTopic, topicOfSnapshots } from '../../protocol/snapshot-format.ts'
+import { count, named } from './format.ts'
+
+export interface GrowthStatus extends Readonly<Record<GrowthState, readonly string[]>> {
+  /** The brokers that would make the controllers three. */
+  readonly controllerCandidates: readonly number[]
+}
+
+const hostOfBroker = ({ nodeId, hostName }: BalancedBroker) =>
+  hostOf({ id: nodeId, hostName: hostName ?? '' })
+
+/** Every list is empty on fewer than three hosts, where nothing can be done. @param running the brokers that are up */
+export function growthStatusOf(
+  balancer: BalancerDescription | null,
+  running: ReadonlySet<number>,
+): GrowthStatus {
+  const { brokers = [], shortTopics = [] } = balancer ?? {}
+  const open = brokers.filter(({ nodeId, isDraining }) => running.has(nodeId) && !isDraining)
+  const hosts = groupBy(open, hostOfBroker)
+  const hasHosts = hosts.size >= fullFactor
+  const topics = (state: GrowthState): string[] =>
+    hasHosts ? shortTopics.flatMap(({ topic, growth }) => (growth === state ? topic : [])).sort() : []
+  const controllers = brokers.filter(({ shouldVote }) => shouldVote)
+  for (const controller of controllers) hosts.delete(hostOfBroker(controller))
+  // Older releases do not say which brokers should vote.
+  const missing = hasHosts && controllers.length > 0 ? Math.max(0, fullFactor - controllers.length) : 0
+  return {
+    growing: topics('growing'),
+    blocked: topics('blocked'),
+    waiting: topics('waiting'),
+    kept: topics('kept'),
+    controllerCandidates: [...hosts.values()].slice(0, missing).flatMap(([first]) => first?.nodeId ?? []),
+  }
+}
+
+export function growthProblemsOf({ growing }: GrowthStatus): string[] {
+  return growing.length === 0 ? [] : [`${count(growing.length, 'topic')} still growing to three replicas`]
+}
+
+/** @param namesMax the limit on topics in each line @param isEnabled whether the feature level allows growth */
+export function growthLines(status: GrowthStatus, isEnabled: boolean, namesMax: number): string[] {
+  const { growing, blocked, waiting, controllerCandidates } = status
+  // A rebalance of a topic includes its snapshots.
+  const kept = [
+    ...new Set(status.kept.map((name) => (isSnapshotsTopic(name) ? topicOfSnapshots(name) : name))),
+  ]
+  const line = (what: string, names: readonly string[]): string[] => {
+    const rest = names.length > namesMax ? ` and ${names.length - namesMax} more; --json lists all` : ''
+    return names.length === 0 ? [] : [`${what}: ${named('topic', names.slice(0, namesMax))}${rest}`]
+  }
+  const selection = kept.slice(0, namesMax).map((name) => `--topic ${name}`)
+  const raise = `\`lograft cluster rebalance --replication-factor 3 ${selection.join(' ')}\``
+  const addControllers = `\`lograft cluster add-controllers ${controllerCandidates.join(',')}\``
+  return [
+    ...line('growing to three replicas', growing),
+    ...line('CANNOT GROW TO THREE REPLICAS while the balancer is blocked', blocked),
+    ...(isEnabled ? [] : line('fewer than three replicas until `lograft cluster upgrade`', waiting)),
+    ...line('fewer than three replicas', kept),
+    ...(kept.length === 0 ? [] : [`  ${raise} adds the others`]),
+    ...(controllerCandidates.length === 0
+      ? []
+      : [`fewer than three controllers, so the cluster depends on each of them: run ${addControllers}`]),
+  ]
+}
