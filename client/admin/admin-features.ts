@@ -2,7 +2,7 @@
 import { ApiVersions } from '../../src/protocol/apis/api-versions.ts'
 import { levelFeatureName, UpdateFeatures } from '../../src/protocol/apis/update-features.ts'
 import { expectNoError } from '../base/errors.ts'
-import type { Cluster } from '../connection/cluster.ts'
+import type { Cluster, RequestTarget } from '../connection/cluster.ts'
 import { checkChangeOptions } from './lenient-options.ts'
 
 export interface FeatureDescription {
@@ -19,17 +19,16 @@ export interface UpdateFeaturesOptions {
   readonly validateOnly?: boolean
 }
 
-export function describeFeatures(cluster: Cluster): Promise<FeatureDescription[]> {
+export function describeFeatures(
+  cluster: Cluster,
+  target: RequestTarget = 'controller',
+): Promise<FeatureDescription[]> {
   const what = 'the features of the cluster'
   return cluster.retry(what, async () => {
-    const { errorCode, supportedFeatures, finalizedFeatures } = await cluster.request(
-      'controller',
-      ApiVersions,
-      {
-        clientSoftwareName: 'lograft',
-        clientSoftwareVersion: cluster.settings.softwareVersion,
-      },
-    )
+    const { errorCode, supportedFeatures, finalizedFeatures } = await cluster.request(target, ApiVersions, {
+      clientSoftwareName: 'lograft',
+      clientSoftwareVersion: cluster.settings.softwareVersion,
+    })
     expectNoError(errorCode, what)
     return supportedFeatures.map(({ name, minVersion, maxVersion }) => ({
       name,
@@ -46,8 +45,8 @@ export function findFeatureLevel(features: readonly FeatureDescription[]): Featu
 }
 
 /** The cluster's feature level; 0 for brokers other than lograft's. */
-export async function featureLevelOf(cluster: Cluster): Promise<number> {
-  return findFeatureLevel(await describeFeatures(cluster))?.level ?? 0
+export async function featureLevelOf(cluster: Cluster, target?: RequestTarget): Promise<number> {
+  return findFeatureLevel(await describeFeatures(cluster, target))?.level ?? 0
 }
 
 export function updateFeatures(

@@ -3,7 +3,7 @@
  * processes at once, or complete an interrupted call.
  */
 
-import { queueConfig, queuesSinceLevel } from '../../src/protocol/queues.ts'
+import { defaultDeadLetterTopic, queueConfig, queuesSinceLevel } from '../../src/protocol/queues.ts'
 import { InvalidArgument, KafkaError } from '../base/errors.ts'
 import { checkOptions } from '../base/options.ts'
 import { checkTopic } from '../base/partition.ts'
@@ -19,8 +19,8 @@ import { isAutoCreated, otherUseOf } from './queue-adoption.ts'
 import {
   type Configs,
   checkQueueName,
+  deadLetterBytesMax,
   deadLetterConfig,
-  defaultDeadLetterTopic,
   ownConfigs,
   queueGroupConfigs,
   sizeOf,
@@ -79,6 +79,7 @@ const deadLetterDefaults = plainConfigs({
   'cleanup.policy': 'delete',
   'retention.ms': '30d',
   'retention.bytes': -1,
+  'max.message.bytes': deadLetterBytesMax,
 })
 const groupDefaults = plainConfigs({
   ...queueGroupConfigs,

@@ -3,7 +3,7 @@
  * run again if the topic outlived the group. The group's configs are deleted last, because a repeated call reads them
  * to complete an interrupted deletion.
  */
-import { queueConfig } from '../../src/protocol/queues.ts'
+import { defaultDeadLetterTopic, queueConfig } from '../../src/protocol/queues.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { asKafkaError, InvalidArgument, KafkaError } from '../base/errors.ts'
 import { checkOptions } from '../base/options.ts'
@@ -17,7 +17,6 @@ import {
   type Configs,
   checkQueueName,
   deadLetterConfig,
-  defaultDeadLetterTopic,
   noSuchQueue,
   ownConfigs,
   queueGroupConfigs,

@@ -16,14 +16,15 @@ export type Configs = { readonly [name: string]: string }
 
 export const deadLetterConfig = 'errors.deadletterqueue.topic.name'
 
+/** The size limit of a new dead-letter topic. A copy has more headers than its original, and may compress worse. */
+export const deadLetterBytesMax = 64 * 1024 * 1024
+
 /** The configs that every new queue's group gets, whatever its options. */
 export const queueGroupConfigs: Configs = {
   'share.auto.offset.reset': 'earliest',
   'share.isolation.level': 'read_committed',
   'errors.deadletterqueue.copy.record.enable': 'true',
 }
-
-export const defaultDeadLetterTopic = (queue: string): string => `dlq.${queue}`
 
 /** @throws InvalidArgument if `name` is not a valid topic name */
 export function checkQueueName(call: string, name: string): void {

@@ -42,6 +42,8 @@ export interface ShareConfig extends MembershipConfig {
    */
   readonly autoOffsetReset: ShareOffsetReset | null
   readonly isolationLevel: 'read_uncommitted' | 'read_committed'
+  /** Whether the group sets `isolationLevel` itself. Otherwise a member may ask for read_committed. */
+  readonly hasIsolationLevel: boolean
   readonly isRenewEnabled: boolean
   readonly backoff: BackoffConfig | null
   readonly deadLetter: DeadLetterConfig | null
@@ -78,6 +80,7 @@ const assignmentInterval = int(0, 'Always 0: a new assignment is computed as soo
 })
 
 export const deadLetterTopicConfig = 'errors.deadletterqueue.topic.name'
+export const copyRecordConfig = 'errors.deadletterqueue.copy.record.enable'
 
 const jobQueueRows = {
   'lograft.share.backoff.ms': int(
@@ -112,7 +115,7 @@ const jobQueueRows = {
       since: 5,
     },
   ),
-  'errors.deadletterqueue.copy.record.enable': boolean(
+  [copyRecordConfig]: boolean(
     false,
     'Whether a dead letter has the key, value and headers of the failed record. Otherwise it only names the record.',
     { since: 5 },
@@ -130,14 +133,14 @@ export const groupConfigRows: ReadonlyMap<string, Row<unknown>> = new Map<string
     'share.auto.offset.reset',
     text(
       'latest',
-      'Where the group starts in a partition for which it has no state: earliest, latest, or by_duration: with an ISO 8601 duration. If it is not set, a group starts at the earliest record of an automatically created topic of its own name.',
+      "Where the group starts in a partition for which it has no state: earliest, latest, or by_duration: with an ISO 8601 duration. If it is not set, a group starts at the earliest record with lograft's client, and with any client in an automatically created topic of its own name.",
     ),
   ],
   [
     'share.isolation.level',
     text(
       'read_uncommitted',
-      'With read_committed, records of open and aborted transactions are not delivered.',
+      "With read_committed, records of open and aborted transactions are not delivered. If it is not set, lograft's client gets read_committed.",
       {
         oneOf: ['read_committed', 'read_uncommitted'],
       },
@@ -177,6 +180,7 @@ export function groupConfigOf(settings: Settings, configs: Configs | undefined):
       autoOffsetReset: parseOffsetReset(configs?.get('share.auto.offset.reset') ?? ''),
       isolationLevel:
         configs?.get('share.isolation.level') === 'read_committed' ? 'read_committed' : 'read_uncommitted',
+      hasIsolationLevel: configs?.has('share.isolation.level') === true,
       isRenewEnabled: configs?.get('share.renew.acknowledge.enable') !== 'false',
       backoff: backoffOf(configs),
       deadLetter: deadLetterConfigOf(configs),
@@ -199,7 +203,7 @@ function backoffOf(configs: Configs | undefined): BackoffConfig | null {
 export function deadLetterConfigOf(configs: Configs | undefined): DeadLetterConfig | null {
   const topic = configs?.get(deadLetterTopicConfig) ?? ''
   if (topic === '') return null
-  return { topic, copiesRecord: configs?.get('errors.deadletterqueue.copy.record.enable') === 'true' }
+  return { topic, copiesRecord: configs?.get(copyRecordConfig) === 'true' }
 }
 
 function whyUnknown(name: string): string {

@@ -1,6 +1,5 @@
 /**
- * Which topics may get dead letters. Brokers write them without checking ACLs, so these rules are all that keeps a
- * group from writing to any topic.
+ * Which topics may get dead letters. ACLs are checked when a group names its topic, and these rules at every write.
  * @source KIP-1191, Kafka's ShareGroupDLQValidator
  */
 import type { Settings } from '../../config/settings.ts'

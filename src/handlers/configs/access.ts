@@ -7,6 +7,7 @@ import { ListConfigResources } from '../../protocol/apis/list-config-resources.t
 import { accessTo, type GuardContext } from '../access.ts'
 import type { ErrorFields } from '../request-parts.ts'
 import { resourceType } from './config-resource.ts'
+import { directsDeadLetters, toDirectDeadLetters } from './dead-letter-access.ts'
 import { type TopicConfigChange, toConfigureTopic } from './topic-config-access.ts'
 
 interface Resource {
@@ -42,10 +43,26 @@ export const describeConfigsAccess = accessTo(DescribeConfigs).each(
 export const alterConfigsAccess = accessTo(AlterConfigs)
   .each('resources', 'responses', toAlter, refused)
   .each('resources', 'responses', toConfigure({ isIncremental: false }), refused)
+  .guardedBy((request, context, next) => {
+    if (!request.resources.some(directsDeadLetters)) return next(request)
+    return toDirectDeadLetters(request.resources, context).then((needed) =>
+      accessTo(AlterConfigs)
+        .each('resources', 'responses', (resource) => needed.get(resource) ?? null, refused)
+        .guard(request, context, next),
+    )
+  })
 
 export const incrementalAlterConfigsAccess = accessTo(IncrementalAlterConfigs)
   .each('resources', 'responses', toAlter, refused)
   .each('resources', 'responses', toConfigure({ isIncremental: true }), refused)
+  .guardedBy((request, context, next) => {
+    if (!request.resources.some(directsDeadLetters)) return next(request)
+    return toDirectDeadLetters(request.resources, context).then((needed) =>
+      accessTo(IncrementalAlterConfigs)
+        .each('resources', 'responses', (resource) => needed.get(resource) ?? null, refused)
+        .guard(request, context, next),
+    )
+  })
 
 export const listConfigResourcesAccess = accessTo(ListConfigResources).whole(
   () => onCluster('DescribeConfigs'),
