@@ -3,6 +3,7 @@
 import { DeleteGroups } from '../../protocol/apis/delete-groups.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { noError } from '../request-parts.ts'
+import { refuseIfQueue } from '../share/queue-progress.ts'
 import { deleteGroupsAccess } from './access.ts'
 import { coordinatorErrorFields } from './group-coordinator.ts'
 
@@ -12,6 +13,7 @@ export const deleteGroupsHandler = handler(DeleteGroups, deleteGroupsAccess, asy
 
 async function deleteGroup(groupId: string, { broker }: RequestContext) {
   try {
+    await refuseIfQueue(broker, groupId)
     await broker.coordinators.forGroup(groupId).execute({ type: 'deleteGroup', groupId })
     return { groupId, ...noError }
   } catch (error) {

@@ -6,6 +6,7 @@ import type { ResponseInput } from '../../protocol/notation.ts'
 import { handler } from '../handler.ts'
 import { errorFields, noError } from '../request-parts.ts'
 import { deleteShareGroupOffsetsAccess } from './access.ts'
+import { refuseIfQueue } from './queue-progress.ts'
 import { askShareCoordinator } from './share-coordinator.ts'
 
 export const deleteShareGroupOffsetsHandler = handler(
@@ -16,6 +17,8 @@ export const deleteShareGroupOffsetsHandler = handler(
       context,
       groupId,
       async (coordinator) => {
+        if (topics.some(({ topicName }) => topicName === groupId))
+          await refuseIfQueue(context.broker, groupId)
         const named = [...new Set(topics.map(({ topicName }) => topicName))].map((topicName) => ({
           topicName,
           topicId: context.broker.image.topics.byName(topicName)?.id ?? zeroUuid,

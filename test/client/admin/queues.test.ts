@@ -16,6 +16,12 @@ function run(
   })
 }
 
+async function loseGroup(admin: Admin, name: string): Promise<void> {
+  await admin.alterConfigs({ type: 'topic', name }, { 'lograft.queue': false })
+  await admin.deleteGroups([name])
+  await admin.alterConfigs({ type: 'topic', name }, { 'lograft.queue': true })
+}
+
 const topicsOf = async (admin: Admin) => (await admin.listTopics()).map(({ name }) => name)
 const job = { topic: 'jobs', value: 'x'.repeat(1000) }
 
@@ -39,24 +45,14 @@ t.test('a job that is sent before its queue is declared runs, and the queue has 
   }),
 )
 
-t.test('the broker warns only when a group gets earlier records without having asked for them', (t) =>
-  run(1, async (admin, client, cluster) => {
-    const producer = client.producer()
-    const handled: string[] = []
-    for (const name of ['assumed', 'earliest', 'latest']) {
-      await producer.send({ topic: name, value: 'early' })
-      if (name !== 'assumed')
-        await admin.alterConfigs({ type: 'group', name }, { 'share.auto.offset.reset': name })
-      void client
-        .shareConsumer({ groupId: name, topics: [name] })
-        .run(({ topic }) => void handled.push(topic))
-    }
-    await cluster.until(() => handled.length === 2)
-    t.strictSame(handled.sort(), ['assumed', 'earliest'])
-    t.strictSame(
-      cluster.events.filter(({ event }) => event === 'share.start.assumed').map(({ groupId }) => groupId),
-      ['assumed'],
-    )
+t.test("a queue's group and its offsets cannot be deleted", (t) =>
+  run(3, async (admin) => {
+    await admin.createQueue('jobs', { partitions: 1 })
+    const refusal = { code: 'POLICY_VIOLATION', message: /is a queue.*queue delete jobs/ }
+    await t.rejects(admin.deleteGroups(['jobs']), refusal)
+    await t.rejects(admin.deleteOffsets('jobs', [{ topic: 'jobs', partition: 0 }]), refusal)
+    await admin.alterConfigs({ type: 'topic', name: 'jobs' }, { 'lograft.queue': null })
+    await t.resolves(admin.deleteGroups(['jobs']))
   }),
 )
 
@@ -208,7 +204,7 @@ t.test('a deletion completes one that has left parts, and spares what others use
     for (const name of ['a', 'b', 'c', 'd']) await admin.createQueue(name)
     await admin.createQueue('e', { deadLetterTopic: 'dlq.d' })
     await admin.deleteTopics(['a'])
-    await admin.deleteGroups(['b'])
+    await loseGroup(admin, 'b')
     t.match(await admin.describeQueue('b'), { jobs: null })
     await admin.resetOffsets('c', { type: 'share', topics: ['d'], to: 'end' })
     await t.rejects(admin.deleteQueue('c'), /would lose its progress in topic d/)
@@ -228,7 +224,7 @@ t.test('a deletion spares the dead letters of a queue that has lost its group', 
   run(1, async (admin) => {
     await admin.createQueue('a')
     await admin.createQueue('b', { deadLetterTopic: 'dlq.a' })
-    await admin.deleteGroups(['b'])
+    await loseGroup(admin, 'b')
     t.match(await admin.deleteQueue('a'), { keptDeadLetterTopic: 'dlq.a' })
     t.strictSame(await topicsOf(admin), ['b', 'dlq.a'])
   }),

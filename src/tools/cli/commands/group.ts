@@ -18,7 +18,6 @@ import { jobsOf, printJobs } from '../group-jobs.ts'
 import { totalLags } from '../group-lags.ts'
 import type { TopicSelection } from '../option-values.ts'
 import { findOvertaken, overtakenWarnings } from '../overtaken-group.ts'
-import { warnOfQueues } from '../queue-warnings.ts'
 import { print, printJson, printTable, printWarning } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
@@ -220,7 +219,6 @@ export function runGroupDeleteOffsets(
   return withClient(flags, async (client) => {
     const admin = client.admin()
     const described = await admin.describeTopics(topics)
-    if (topics.includes(group)) await warnOfQueues(admin, 'group', [group])
     await confirmOnCluster(`delete the offsets of group ${group} in ${named('topic', topics)}?`, flags)
     await admin.deleteOffsets(group, partitionsOf(described))
     for (const { name: topic } of described) {
@@ -236,7 +234,6 @@ export function runGroupDelete(
 ): Promise<void> {
   return withClient(flags, async (client) => {
     const admin = client.admin()
-    await warnOfQueues(admin, 'group', groupIds)
     await confirmOnCluster(`delete ${named('group', groupIds)} with all offsets?`, flags)
     return deleteEach('group', groupIds, flags, (group) => admin.deleteGroups([group]))
   })

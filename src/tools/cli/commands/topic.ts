@@ -241,7 +241,7 @@ async function checkConfigNames(admin: Admin, topic: string, names: readonly str
 export function runTopicDelete(names: readonly string[], flags: ClientFlags & ConfirmFlags): Promise<void> {
   return withClient(flags, async (client) => {
     const admin = client.admin()
-    await warnOfQueues(admin, 'topic', names)
+    await warnOfQueues(admin, names)
     await confirmOnCluster(`delete ${named('topic', names)} with all records?`, flags)
     return deleteEach('topic', names, flags, (name) => admin.deleteTopics([name]))
   })

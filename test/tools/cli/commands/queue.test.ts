@@ -48,11 +48,10 @@ t.test('a queue is listed, described and deleted as a whole', async (t) => {
     /attempts +3\n +backoff +1 min\n.*dlq\.mails.*READY.*\n +1 /s,
   )
   t.match(await json('queue', 'describe', 'mails'), [{ queue: 'mails', attempts: 3, jobs: { ready: 1 } }])
-  t.match(await run('group', 'delete', 'mails'), {
-    stdout: 'group mails deleted\n',
-    stderr: /mails is a queue.*run again/,
+  t.match(await lograft(['group', 'delete', 'mails', '--bootstrap', address]), {
+    code: 1,
+    stderr: /'mails' is a queue.*run again/,
   })
-  t.match((await run('queue', 'describe', 'mails')).stdout, /it has no group/)
   t.match(await lograft(['queue', 'delete', 'orders', 'mails', '--bootstrap', address]), {
     code: 1,
     stdout: 'queue mails deleted\n',

@@ -34,12 +34,7 @@ export function GroupPage({ group, parent }: { group: string; parent: 'Groups' |
     </>
   )
   return (
-    <Page
-      title={group}
-      parent={parent}
-      badges={badges}
-      actions={value && <Actions group={value} parent={parent} />}
-    >
+    <Page title={group} parent={parent} badges={badges} actions={value && <Actions group={value} />}>
       <Loaded query={details}>
         {(loaded) =>
           loaded.type === 'share' ? (
@@ -89,10 +84,10 @@ function LagChart({ group }: { group: string }) {
   )
 }
 
-function Actions({ group, parent }: { group: Group; parent: 'Groups' | 'Queues' }) {
+function Actions({ group }: { group: Group }) {
   return (
     <>
-      {group.isQueue === true && parent === 'Queues' ? (
+      {group.isQueue === true ? (
         <DeleteQueueButton name={group.groupId} />
       ) : (
         <DeleteGroupButton group={group} />
@@ -104,9 +99,7 @@ function Actions({ group, parent }: { group: Group; parent: 'Groups' | 'Queues' 
   )
 }
 
-function consequenceOfDeletion({ type, isQueue }: Group): string {
-  if (isQueue === true)
-    return 'It belongs to a queue, which remains: all jobs that its topic still has run again, also the finished ones. The Queues page deletes the whole queue.'
+function consequenceOfDeletion({ type }: Group): string {
   const reset = 'Consumers that join it later start where their reset policy says.'
   return type === 'share' ? `${reset} If that is the beginning, finished jobs run again.` : reset
 }
