@@ -2,7 +2,7 @@
 /** Sending again, replaying, producing from a sample, filtering and exporting, in a browser. */
 import { readFile } from 'node:fs/promises'
 import t, { type Test } from 'tap'
-import { onTopic } from '../../../src/protocol/acl.ts'
+import { onGroup, onTopic } from '../../../src/protocol/acl.ts'
 import { notInstalled } from '../../install/cache.ts'
 import { binaryContent, contentsOf, failureHeaders } from '../../support/dead-letters.ts'
 import { until } from '../../support/until.ts'
@@ -82,9 +82,15 @@ t.test('dead letters show their reasons, and the chosen ones are replayed in ord
   await tab.button('Replay').click()
   await tab.button('Replay 1 record').click()
   await tab.sees('Replayed 1 record.')
+  await tab.page.reload()
+  await tab.button('Replay').click()
+  await tab.sees('This leaves out 1 replayed record.')
+  await tab.field('Also send records that were replayed before').check()
+  await tab.button('Replay 1 record').click()
+  await tab.sees('Replayed 1 record.')
   t.strictSame(
     (await contentsOf(client, 'mails')).map(({ value }) => String(value)),
-    ['0', '2', '1'],
+    ['0', '2', '1', '1'],
   )
 })
 
@@ -203,7 +209,11 @@ t.test('each task names a right that was revoked after its page had loaded', opt
   }))
   await admin('POST', '/api/topics/failed/records', [...letters, { value: 'plain' }])
   await admin('POST', '/subjects/failed-value/versions', { schema: schemas.AVRO })
-  await secured.allow('alice', [onTopic('Read', 'failed'), onTopic('Write', 'mails')])
+  await secured.allow('alice', [
+    onTopic('Read', 'failed'),
+    onTopic('Write', 'mails'),
+    onGroup('Read', 'lograft.replays.failed'),
+  ])
   const tab = await open(t, 'topics/failed?record=0-2', secured.url())
   // With the user's present rights, the console would disable these tasks (rights.test.ts).
   const { text: body } = await admin('GET', '/api/session/rights')

@@ -367,7 +367,12 @@ export const recordApi = operations('records', {
       pending: Type.Optional(
         Type.Boolean({
           description:
-            'the status is 409 if the record is marked as replayed, and 403 without the right to mark it',
+            'true by default: the status is 409 if the record is marked as replayed, and 403 without the right to mark it. With false, the record is sent again',
+        }),
+      ),
+      overwrite: Type.Optional(
+        Type.Boolean({
+          description: 'allows a compacted topic, in which the record replaces newer values of its key (409)',
         }),
       ),
     }),

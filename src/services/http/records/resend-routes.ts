@@ -63,11 +63,17 @@ export function resendRoutes(app: FastifyInstance, context: HttpContext, topics:
     }
   }
 
-  async function send(source: CopySource, name: string, request: SendRequest) {
+  async function send(source: CopySource, name: string, request: SendRequest, mayOverwrite: boolean) {
     const { batches } = callerOf(request).client
     const topic = await batches.leaders.findTopic(name, false)
     const rules = topics.rulesOf(topic.id)
     if (rules === undefined) throw unknownTopic(name, 'was deleted during the request')
+    if (rules.topic.needsKeys && !mayOverwrite)
+      throw new HttpProblem(
+        409,
+        'Compacted topic',
+        `the record was not sent: it would replace any newer value of its key in topic '${name}', which needs overwrite`,
+      )
     const destination = { name, partitionCount: topic.partitionCount }
     const task = { source, expectedTimestamp: request.body.timestamp, destination, rules }
     const encoded = await context.workers.run(recordProgram, 'copy', task)
@@ -82,7 +88,7 @@ export function resendRoutes(app: FastifyInstance, context: HttpContext, topics:
     const { params } = request
     callerOf(request).require(onTopic('Write', params.topic))
     const { record } = await read(params, request, reply)
-    return await send({ kind: 'resend', record }, params.topic, request)
+    return await send({ kind: 'resend', record }, params.topic, request, true)
   })
 
   serve(app, replay, needsTopic('Read'), async (request, reply) => {
@@ -90,10 +96,10 @@ export function resendRoutes(app: FastifyInstance, context: HttpContext, topics:
     const caller = callerOf(request)
     caller.require(onTopic('Write', body.to))
     const { topicId, record } = await read(params, request, reply)
-    if (body.pending === true) await requirePending(caller, params)
+    if (body.pending !== false) await requirePending(caller, params)
     const place = await context.workers.run(recordProgram, 'locateOriginal', record)
     const original = place?.topic === body.to ? await readOriginal(place, request, reply) : null
-    const stored = await send({ kind: 'replay', record, original }, body.to, request)
+    const stored = await send({ kind: 'replay', record, original }, body.to, request, body.overwrite === true)
     const marked = await mark(caller, params, topicId)
     return stored.map((one) => ({ ...one, marked }))
   })
@@ -115,7 +121,11 @@ async function requirePending(
 ): Promise<void> {
   caller.require(toMark(topic))
   if ((await readMarks(caller.client.admin(), topic, partition)).get(partition)?.has(offset) === true)
-    throw new HttpProblem(409, 'Already replayed', 'the record was not sent: it is marked as replayed')
+    throw new HttpProblem(
+      409,
+      'Already replayed',
+      'the record was not sent: it is marked as replayed, and only pending: false repeats that',
+    )
 }
 
 /** Returns whether the mark is stored. An error status would make the caller send the record again. */

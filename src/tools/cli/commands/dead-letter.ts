@@ -2,8 +2,9 @@
 import type { Client } from '../../../../client/client.ts'
 import { deadLetterErrorOf, hasOnlyHeaders, Originals } from '../../../../client/internal.ts'
 import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
+import { dismiss, planDismissal } from '../dead-letters/dismissal.ts'
 import { Marker } from '../dead-letters/marker.ts'
-import { planReplay, type ReplayPlan, replay } from '../dead-letters/replay.ts'
+import { planReplay, type ReplayOptions, type ReplayPlan, replay } from '../dead-letters/replay.ts'
 import {
   placeOf,
   readSelection,
@@ -23,7 +24,7 @@ interface ListFlags extends ClientFlags, SelectionFlags {
   readonly originals?: boolean
 }
 
-interface ReplayFlags extends ClientFlags, SelectionFlags, ConfirmFlags {
+interface ReplayFlags extends ClientFlags, ReplayOptions, ConfirmFlags {
   readonly dryRun?: boolean
 }
 
@@ -124,9 +125,11 @@ export function runDeadLetterReplay(topic: string, flags: ReplayFlags): Promise<
     const rows = [...plan.destinations].map(([destination, { records }]) => ({ destination, records }))
     const sendable = rows.reduce((sum, { records }) => sum + records, 0)
     if (plan.refused > 0) printMessage(`${count(plan.refused, 'record')} cannot be replayed.`)
-    if (plan.repeated > 0)
+    if (plan.repeated > 0) printMessage(`This repeats the replay of ${count(plan.repeated, 'record')}.`)
+    const left = new Set(flags.record).size - sendable - plan.refused
+    if (left > 0 && flags.again !== true)
       printMessage(
-        `This repeats the replay of ${count(plan.repeated, 'record')}; --pending sends only the others.`,
+        `This leaves out ${count(left, 'named record')}; --again also sends what was replayed before.`,
       )
     if (flags.dryRun === true) {
       if (flags.json === true) for (const row of rows) await printJson(row)
@@ -143,15 +146,30 @@ export function runDeadLetterReplay(topic: string, flags: ReplayFlags): Promise<
     const { replayed, isComplete } = await replayAndPrint(client, plan, flags)
     const total = sendable + plan.refused
     // A concurrent replay may have sent some of the pending records.
-    if (replayed === total || (flags.pending === true && isComplete))
+    if (replayed === total || (flags.again !== true && isComplete))
       return printMessage(`Replayed ${count(replayed, 'record')}.`)
     const again =
-      flags.resumeAs === undefined && flags.pending !== true
-        ? 'would send those again, unless you add --pending'
+      flags.resumeAs === undefined && flags.again === true
+        ? 'would send those again, unless you omit --again'
         : 'continues where this one has stopped'
     throw new CommandError(
       `replayed ${replayed} of ${count(total, 'record')}${replayed > 0 ? `; the same command ${again}` : ''}`,
     )
+  })
+}
+
+export function runDeadLetterDismiss(
+  topic: string,
+  flags: ClientFlags & SelectionFlags & ConfirmFlags,
+): Promise<void> {
+  return withClient(flags, async (client) => {
+    const dismissal = await planDismissal(client, topic, flags)
+    const records = count(dismissal.records, 'record')
+    if (dismissal.records > 0) await confirmOnCluster(`dismiss ${records} of topic ${topic}?`, flags)
+    await dismiss(client, dismissal)
+    await (flags.json === true
+      ? printJson({ topic, dismissed: dismissal.records })
+      : print(`dismissed ${records}`))
   })
 }
 

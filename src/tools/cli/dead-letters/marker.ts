@@ -1,12 +1,13 @@
 /**
- * The marks of one command. With --pending it depends on them, so a failure ends it. Otherwise a failure only ends the
- * marking, because rights on the topics are enough for a replay.
+ * The marks of one command. A selection of pending records depends on them, so a failure ends the command. With --again
+ * or --resume-as, a failure only ends the marking.
  */
 import type { Admin, Client } from '../../../../client/client.ts'
 import { addMarks, asKafkaError, readMarks, type TopicMarks } from '../../../../client/internal.ts'
 import { type MarkedRange, replayGroupOf } from '../../../protocol/replay-marks.ts'
 import { CommandError } from '../errors.ts'
 import { printMessage } from '../terminal.ts'
+import type { SelectionFlags } from './selection.ts'
 
 /** How long an unavailable coordinator delays a command that can do without the marks. */
 const optionalTimeoutMs = 5000
@@ -20,10 +21,11 @@ export class Marker {
   readonly #topic: string
   #state: 'required' | 'optional' | 'abandoned'
 
-  constructor(client: Client, topic: string, { pending }: { readonly pending?: boolean }) {
-    this.#admin = client.admin(pending === true ? {} : { timeoutMs: optionalTimeoutMs })
+  constructor(client: Client, topic: string, { pending, resumeAs }: SelectionFlags) {
+    const isRequired = pending === true && resumeAs === undefined
+    this.#admin = client.admin(isRequired ? {} : { timeoutMs: optionalTimeoutMs })
     this.#topic = topic
-    this.#state = pending === true ? 'required' : 'optional'
+    this.#state = isRequired ? 'required' : 'optional'
   }
 
   async read(): Promise<TopicMarks> {
@@ -31,12 +33,12 @@ export class Marker {
       return await readMarks(this.#admin, this.#topic)
     } catch (error) {
       if (this.#state !== 'required') return new Map()
-      throw new CommandError(`--pending cannot read the marks: ${this.#causeOf(error)}`)
+      throw new CommandError(`cannot tell which records are pending: ${this.#causeOf(error)}`)
     }
   }
 
   /**
-   * Returns the records that are to be sent. With --pending, it leaves out those that another replay has marked
+   * Returns the records that are to be sent. If marks are required, it leaves out those that another replay has marked
    * meanwhile, and fails unless the others can be marked: each attempt would send them again.
    */
   async admit<Letter extends { readonly range: MarkedRange }>(

@@ -1,12 +1,22 @@
 /** A replay reads its topic twice: first for a plan that the user can confirm, then to send what the plan covers. */
 import type { Client } from '../../../../client/client.ts'
-import type { TopicMarks } from '../../../../client/internal.ts'
+import { configOfEach, type TopicMarks } from '../../../../client/internal.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { zeroUuid } from '../../../base/uuid.ts'
 import { CommandError } from '../errors.ts'
+import { marksExpiredBefore } from './mark-expiry.ts'
 import { Marker } from './marker.ts'
 import { filterMark, placeOf, readSelection, type SelectionFlags } from './selection.ts'
 import { type ReplayOutcome, Sender } from './sender.ts'
+
+export interface ReplayOptions extends SelectionFlags {
+  /** Accepts marks that may have expired. Without `again`, only pending records are selected anyway. */
+  readonly pending?: boolean
+  /** Also selects the records that are marked as replayed. */
+  readonly again?: boolean
+  /** Allows compacted destinations. */
+  readonly overwrite?: boolean
+}
 
 interface Destination {
   readonly partitionCount: number
@@ -29,12 +39,9 @@ export interface ReplayPlan {
 
 const describe = async (client: Client, topic: string) => (await client.admin().describeTopics([topic]))[0]
 
-/** @throws CommandError when an origin or a destination is missing or hidden from the user */
-export async function planReplay(
-  client: Client,
-  topic: string,
-  selection: SelectionFlags,
-): Promise<ReplayPlan> {
+/** @throws CommandError when an origin or a destination is missing or hidden from the user, or a flag is needed */
+export async function planReplay(client: Client, topic: string, options: ReplayOptions): Promise<ReplayPlan> {
+  const selection = { ...options, pending: options.again !== true }
   const topicId = (await describe(client, topic))?.topicId ?? zeroUuid
   for (const origin of selection.origin ?? [])
     await describe(client, origin).catch((error: unknown) => {
@@ -43,6 +50,8 @@ export async function planReplay(
   const destinations = new Map<string, Destination>()
   const lastOffsets = new Map<number, number>()
   const marks = await new Marker(client, topic, selection).read()
+  const isTrusted = options.pending === true || options.again === true
+  const expiredBefore = isTrusted ? -Infinity : await marksExpiredBefore(client.admin())
   let refused = 0
   let repeated = 0
   for await (const { selected } of readSelection(client, topic, selection, marks)) {
@@ -52,6 +61,11 @@ export async function planReplay(
         refused++
         continue
       }
+      if (record.timestamp < expiredBefore)
+        throw new CommandError(
+          `nothing was replayed, because record ${placeOf(record)} may have been replayed before: this cluster forgets ` +
+            'that after offsets.retention.minutes. Add --pending to send all records without a mark',
+        )
       const destination =
         destinations.get(letter.topic) ?? (await destinationOf(client, letter.topic, placeOf(record)))
       destination.records++
@@ -59,7 +73,20 @@ export async function planReplay(
       destinations.set(letter.topic, destination)
     }
   }
+  if (options.overwrite !== true) await refuseCompacted(client, [...destinations.keys()])
   return { topic, topicId, selection, destinations, lastOffsets, refused, repeated, marks }
+}
+
+/** Checks the topics whose configs the user may describe. */
+async function refuseCompacted(client: Client, topics: readonly string[]): Promise<void> {
+  const policies = await client
+    .admin()
+    .withCluster((cluster) => configOfEach(cluster, 'topic', topics, 'cleanup.policy'), 'describeConfigs')
+  const compacted = topics.find((topic) => policies.get(topic)?.includes('compact'))
+  if (compacted !== undefined)
+    throw new CommandError(
+      `nothing was replayed, because topic ${compacted} is compacted: a record would replace any newer value of its key. Add --overwrite to accept that`,
+    )
 }
 
 async function destinationOf(client: Client, topic: string, place: string): Promise<Destination> {

@@ -99,7 +99,10 @@ async function startOffsets(
   flags: SelectionFlags,
   marks: TopicMarks,
 ): Promise<Map<number, number>> {
-  if (flags.pending === true && flags.from === undefined && flags.record === undefined)
+  if (
+    flags.pending === true &&
+    [flags.from, flags.record, flags.resumeAs].every((flag) => flag === undefined)
+  )
     return new Map([...marks].map(([partition, { firstPending }]) => [partition, firstPending]))
   return await resumeOffsets(client, topic, flags)
 }

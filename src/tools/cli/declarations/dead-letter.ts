@@ -6,15 +6,21 @@ import { addClientFlags, yesOption } from './client-flags.ts'
 import type { CommandEffect } from './effect.ts'
 
 export function addDeadLetter(root: Command): void {
-  const group = root.command('dead-letter').description('List and replay dead letters.')
+  const group = root.command('dead-letter').description('List, replay and dismiss dead letters.')
   const load = () => import('../commands/dead-letter.ts')
   addSelectionFlags(group.command('list <TOPIC>'), 'reads')
     .description('Show where and why the records of a dead-letter topic failed.')
+    .addOption(pendingOption('only records that have not been replayed or dismissed'))
     .option('--stack', 'also show the class, code, causes and stack of each error')
     .option('--originals', 'read the key and value of a dead letter that has only headers from its origin')
     .action(async (topic, options) => (await load()).runDeadLetterList(topic, options))
   addSelectionFlags(group.command('replay <TOPIC>'), 'changes')
     .description('Send dead letters back to their topics.')
+    .addOption(pendingOption('trust the marks even if some may have expired, as on Apache Kafka'))
+    .addOption(
+      new Option('--again', 'also send records that were replayed or dismissed').conflicts('pending'),
+    )
+    .option('--overwrite', 'allow a compacted topic, in which a record replaces newer values of its key')
     .option('--dry-run', 'only show how many records would go to which topic')
     .addOption(yesOption())
     .addHelpText(
@@ -26,17 +32,33 @@ that topic reads them again. Only records that were committed before the start a
 A dead letter that has only headers needs its original, and is skipped if that is gone.
 
 Dead letters stay in their topic, and are marked as replayed in the group lograft.replays.TOPIC.
-With --pending, a replay leaves out the marked ones, and so continues an interrupted replay.
+A replay leaves out the marked ones, and so continues an interrupted replay.
 
 The destination comes from headers that any writer of TOPIC can forge. In a script, give --origin.
 The exit code is 1 unless every selected record was replayed.`,
     )
     .action(async (topic, options) => (await load()).runDeadLetterReplay(topic, options))
+  addFilterFlags(addClientFlags(group.command('dismiss <TOPIC>'), 'changes'))
+    .description('Give up pending dead letters, so that replays skip them and they expire.')
+    .addOption(yesOption())
+    .action(async (topic, options) => (await load()).runDeadLetterDismiss(topic, options))
 }
 
+const pendingOption = (description: string) => new Option('--pending', description).conflicts('resumeAs')
+
 function addSelectionFlags(command: Command, effect: CommandEffect): Command {
-  return addClientFlags(command, effect)
-    .addOption(new Option('--pending', 'only records that have not been replayed').conflicts('resumeAs'))
+  return addFilterFlags(addClientFlags(command, effect)).addOption(
+    new Option(
+      '--resume-as <GROUP>',
+      'continue after earlier replays; this consumer group stores their position',
+    )
+      .argParser(values.notEmpty)
+      .conflicts('from'),
+  )
+}
+
+function addFilterFlags(command: Command): Command {
+  return command
     .addOption(
       new Option('--record <PARTITION:OFFSET>', 'only this record; may be repeated')
         .argParser(collectRecord)
@@ -50,14 +72,6 @@ function addSelectionFlags(command: Command, effect: CommandEffect): Command {
       values.once(values.notEmpty),
     )
     .option('--from <POSITION>', 'start at this offset or time (default: beginning)', values.parsePosition)
-    .addOption(
-      new Option(
-        '--resume-as <GROUP>',
-        'continue after earlier replays; this consumer group stores their position',
-      )
-        .argParser(values.notEmpty)
-        .conflicts('from'),
-    )
 }
 
 function collectRecord(text: string, previous: readonly string[] = []): string[] {

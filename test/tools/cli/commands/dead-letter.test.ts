@@ -88,7 +88,7 @@ t.test('records are selected, and aborted, truncated and misdirected ones are no
   t.match(await attempt('mails-failed', '--origin', 'mials'), { code: 1, stderr: /--origin: .*mials/ })
   await attempt('mails-failed', '--record', '0:1')
   await attempt('mails-failed', '--reason', 'bounce')
-  t.match(await attempt('mails-failed', '--origin', 'mails', '--from', '1'), {
+  t.match(await attempt('mails-failed', '--origin', 'mails', '--from', '1', '--again'), {
     code: 1,
     stdout: '0:2 skipped',
     stderr: 'replayed 1 of 2',
@@ -132,18 +132,11 @@ async function workOffHeaderOnlyLetters(t: Test, address: string): Promise<void>
     { value: 'c' },
   ])
   t.equal((await replayWith('--record', '0:2')).code, 0)
-  t.match((await replayWith('--dry-run')).stderr, 'repeats the replay of 1 record')
-  t.match(await replayWith('--pending'), { code: 1, stdout: /^0:0 skipped.*\n0:1 replayed.*\n$/ })
+  t.match((await replayWith('--dry-run', '--again')).stderr, 'repeats the replay of 1 record')
+  t.match(await replayWith('--record', '0:2'), { code: 0, stdout: /^$/, stderr: 'leaves out 1 named record' })
+  t.match(await replayWith(), { code: 1, stdout: /^0:0 skipped.*\n0:1 replayed.*\n$/ })
   t.match(await replayWith('--pending'), { code: 1, stderr: 'replayed 0 of 1 record' })
-  await commands.run(
-    'group',
-    'reset-offsets',
-    'lograft.replays.work-failed',
-    '--topic',
-    'work-failed:0',
-    '--to',
-    '3',
-  )
+  t.match((await commands.run('dead-letter', 'dismiss', 'work-failed')).stdout, 'dismissed 1 record')
   t.strictSame(await pending(), [])
   t.equal((await contentsOf(own, 'work')).map(({ value }) => String(value)).join(), 'b,c,c,b')
 }
@@ -152,8 +145,17 @@ t.test('dead letters that have only headers are listed, replayed and dismissed',
   workOffHeaderOnlyLetters(t, bootstrap),
 )
 
-t.test('originals and marks also work on Kafka', { skip: kafkaJars.skip }, async (t) =>
-  workOffHeaderOnlyLetters(t, (await startKafka({}, t)).bootstrap),
+t.test(
+  'originals and marks also work on Kafka, which may have expired old marks',
+  { skip: kafkaJars.skip },
+  async (t) => {
+    const { bootstrap: address } = await startKafka({}, t)
+    await workOffHeaderOnlyLetters(t, address)
+    await using own = new Client({ bootstrap: address })
+    await own.producer().send({ ...letter('work', 'old'), timestamp: Date.now() - 8 * 86_400_000 })
+    await t.rejects(planReplay(own, 'work-failed', {}), /0:3 may have been replayed before.*--pending/)
+    t.equal((await planReplay(own, 'work-failed', { pending: true })).destinations.get('work')?.records, 1)
+  },
 )
 
 t.test('a group refuses flags whose records it may have passed', async (t) => {
@@ -172,14 +174,20 @@ t.test('a group stays at a rejected record, and sends none of those after it', a
     .admin()
     .createTopics([{ name: 'keyed', configs: { 'cleanup.policy': 'compact' } }, { name: 'plain' }])
   await producer.sendAll([letter('keyed', 'no key'), letter('keyed', 'next', { topic: 'plain' })])
-  t.match(await attempt('keyed-failed', '--resume-as', 'keyed'), { code: 1, stdout: '0:0 failed' })
+  t.match(await attempt('keyed-failed', '--resume-as', 'keyed', '--overwrite'), {
+    code: 1,
+    stdout: '0:0 failed',
+  })
   t.match(await json('dead-letter', 'list', 'keyed-failed', '--resume-as', 'keyed'), [
     { offset: 0, deadLetter: { topic: 'keyed' } },
     { offset: 1 },
   ])
   t.strictSame(await valuesOf('plain'), [])
   await run('group', 'reset-offsets', 'keyed', '--topic', 'keyed-failed:0', '--to', '1')
-  t.match(await attempt('keyed-failed', '--resume-as', 'keyed'), { code: 0, stdout: '0:1 replayed' })
+  t.match(await attempt('keyed-failed', '--resume-as', 'keyed', '--overwrite'), {
+    code: 0,
+    stdout: '0:1 replayed',
+  })
 })
 
 t.test('only what was confirmed is sent: no later failure, and nothing of a re-created topic', async (t) => {
@@ -246,7 +254,7 @@ t.test('a user who may write to no topic is told the missing right', async (t) =
   const outcomes: unknown[] = []
   for await (const batch of replay(
     alice,
-    await planReplay(alice, 'jobs-failed', {}),
+    await planReplay(alice, 'jobs-failed', { again: true }),
     new AbortController().signal,
   ))
     outcomes.push(...batch)

@@ -1,10 +1,9 @@
 /** Runs `dead-letter replay` without a process. */
 import type { Client } from '../../../../client/client.ts'
-import { planReplay, replay } from '../../../../src/tools/cli/dead-letters/replay.ts'
-import type { SelectionFlags } from '../../../../src/tools/cli/dead-letters/selection.ts'
+import { planReplay, type ReplayOptions, replay } from '../../../../src/tools/cli/dead-letters/replay.ts'
 
 /** Returns 'replayed' or the reason for each record. */
-export async function command(client: Client, flags: SelectionFlags, topic = 'failed'): Promise<string[]> {
+export async function command(client: Client, flags: ReplayOptions, topic = 'failed'): Promise<string[]> {
   const results: string[] = []
   for await (const outcomes of replay(
     client,

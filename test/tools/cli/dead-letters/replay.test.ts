@@ -34,7 +34,7 @@ async function queue(t: Test, configs = {}) {
       {
         method: 'POST',
         headers: { 'content-type': 'application/json' },
-        body: '{"to":"jobs"}',
+        body: '{"to":"jobs","pending":false,"overwrite":true}',
       },
     )
     const text = await response.text()
@@ -46,7 +46,7 @@ async function queue(t: Test, configs = {}) {
     admin,
     producer: client.producer(),
     async expectReplays(expected: readonly (string | RegExp)[]): Promise<void> {
-      t.match(await command(client, {}), expected, 'the command')
+      t.match(await command(client, { overwrite: true }), expected, 'the command')
       for (const [offset, one] of expected.entries()) t.match(await post(offset), one, `HTTP, ${offset}`)
     },
     marked: async () =>
@@ -201,10 +201,10 @@ t.test(
     t.equal(await marked(), '1-2,3-4')
     await sendAborted(client, letter(0))
     await producer.sendAll(copies)
-    t.equal((await command(client, { pending: true })).length, 6)
+    t.equal((await command(client, {})).length, 6)
     t.equal(await marked(), '0-10')
     t.strictSame(await command(client, { pending: true, record: ['0:1'] }), [])
-    t.equal((await command(client, {})).length, 8, 'a deliberate second replay')
+    t.equal((await command(client, { again: true })).length, 8, 'a deliberate second replay')
     await recreate('failed')
     await client.producer().sendAll(copies)
     t.equal((await command(client, { pending: true })).length, 4)
@@ -260,7 +260,8 @@ t.test('an interrupted replay continues, and leaves out what another has sent si
 t.test('a rejected write leaves its dead letter pending', async (t) => {
   const { client, producer, marked } = await queue(t, { 'cleanup.policy': 'compact' })
   await producer.sendAll(['a', null].map((key) => ({ ...letter(9), key, value: 'x' })))
-  t.match(await command(client, { pending: true }), ['replayed', 'key'])
+  await t.rejects(command(client, {}), /jobs is compacted.*--overwrite/)
+  t.match(await command(client, { overwrite: true }), ['replayed', 'key'])
   t.equal(await marked(), '0-1')
 })
 
@@ -290,10 +291,10 @@ t.test('originals and marks need rights of their own, and a copy needs neither',
   const post = (offset: number, pending = false) =>
     http('POST', `/api/topics/failed/partitions/0/records/${offset}/replay`, { to: 'jobs', pending })
   const pendingPath = '/api/topics/failed/records?pending=true&details=true'
-  t.match(await command(alice, {}), ['needs Read on topic jobs', 'replayed'])
+  t.match(await command(alice, { again: true }), ['needs Read on topic jobs', 'replayed'])
   t.match(await post(0), { status: 409, body: { detail: "Read on topic 'jobs'" } })
   t.match(await post(1), { status: 200, body: [{ marked: false }] })
-  await t.rejects(command(alice, { pending: true }), /Read on group lograft.replays.failed/)
+  await t.rejects(command(alice, {}), /Read on group lograft.replays.failed/)
   t.match(await http('GET', pendingPath), { status: 403 })
 
   await secured.allow('alice', [onGroup('Describe', 'lograft.replays.failed')])
