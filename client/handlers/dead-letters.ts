@@ -9,23 +9,12 @@ import { partitionName } from '../base/partition.ts'
 import type { ProducerRecord } from '../base/record.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { ProducerOptions } from '../producer/producer-settings.ts'
+import { prepareDeadLetterTopic } from './dead-letter-topic.ts'
 import type { Delivery } from './handler.ts'
 
 /** The producer's size limit is high, so that only the dead-letter topic's own limit applies. */
 const recordBytesMax = 128 * 1024 * 1024
 const tooLargeCodes = new Set<string>(['MESSAGE_TOO_LARGE', 'RECORD_LIST_TOO_LARGE'])
-
-/** What a copy contains, and the form to try if it is too large. The stack never displaces the record's value. */
-interface Form {
-  readonly isTruncated: boolean
-  readonly hasDetails: boolean
-  readonly smaller: Form | null
-}
-
-const minimal: Form = { isTruncated: true, hasDetails: false, smaller: null }
-const truncated: Form = { isTruncated: true, hasDetails: true, smaller: minimal }
-const withoutDetails: Form = { isTruncated: false, hasDetails: false, smaller: truncated }
-const complete: Form = { isTruncated: false, hasDetails: true, smaller: withoutDetails }
 
 interface RecordSender {
   send(record: ProducerRecord): Promise<unknown>
@@ -42,7 +31,7 @@ export class DeadLetters {
   readonly #topic: string
   readonly #producer: RecordSender
 
-  /** @throws KafkaError when the topic is missing */
+  /** @throws KafkaError when the topic is missing and cannot be created */
   static async open(
     cluster: Cluster,
     createProducer: CreateProducer,
@@ -50,7 +39,7 @@ export class DeadLetters {
     topic: string,
     deliveriesMax: number,
   ): Promise<DeadLetters> {
-    await cluster.topic(topic, { create: true })
+    await prepareDeadLetterTopic(cluster, topic)
     return new DeadLetters(cluster, createProducer, groupId, topic, deliveriesMax)
   }
 
@@ -76,17 +65,17 @@ export class DeadLetters {
 
   /**
    * Tries until the copy is stored. Resolves with false when the consumer is closed, or the copy is no longer wanted.
-   * A record that is too large for the topic is truncated: it would otherwise block one member after the other.
+   * A copy that is too large for the topic loses the error's details, but never a part of the record.
    */
   async write(delivery: Delivery, failure: FailureDescription, isWanted: () => boolean): Promise<boolean> {
     const { record, offset } = delivery
     const { topic, partition } = record
     const { scope, settings, delays } = this.#cluster
     const what = `consumer: offset ${offset} of ${partitionName(record)}`
-    let form = complete
+    let hasDetails = true
     while (!scope.isCancelled && isWanted()) {
       try {
-        const send = () => this.#producer.send(this.#copyOf(delivery, failure, form))
+        const send = () => this.#producer.send(this.#copyOf(delivery, failure, hasDetails))
         // The copy stays in the trace of its original.
         await (this.#cluster.telemetry.instruments?.detached(send) ?? send())
         return true
@@ -94,19 +83,15 @@ export class DeadLetters {
         if (scope.isCancelled) break
         const { code, message } = asKafkaError(thrown)
         const fields = { code, topic, partition, offset }
-        if (form.smaller !== null && tooLargeCodes.has(code)) {
-          form = form.smaller
-          if (form !== truncated) continue
-          settings.logger.warn(
-            fields,
-            `${what} is too large for the dead-letter topic ${this.#topic} and is copied without its value and ` +
-              `headers; raise max.message.bytes of that topic: ${message}`,
-          )
+        const isTooLarge = tooLargeCodes.has(code)
+        if (isTooLarge && hasDetails) {
+          hasDetails = false
           continue
         }
+        const advice = isTooLarge ? '; raise max.message.bytes of that topic' : ''
         delays.warn(
           fields,
-          `${what} stays unfinished until it can be written to the dead-letter topic ${this.#topic}: ${message}`,
+          `${what} stays unfinished until it can be written to the dead-letter topic ${this.#topic}: ${message}${advice}`,
         )
         await scope.sleep(settings.retryBackoffMaxMs).catch(() => {})
       }
@@ -114,17 +99,14 @@ export class DeadLetters {
     return false
   }
 
-  #copyOf(delivery: Delivery, failure: FailureDescription, { isTruncated, hasDetails }: Form) {
+  #copyOf(delivery: Delivery, failure: FailureDescription, hasDetails: boolean) {
     const { topic, partition, offset, key, value, headers, deliveryCount } = delivery.original()
     const { reason, className, code, stack } = failure
     const origin = deadLetterHeaders({
       ...{ topic, partition, offset, group: this.#groupId ?? '', 'delivery.count': deliveryCount },
       message: reason,
-      ...(isTruncated && { truncated: true }),
       ...(hasDetails && { class: className, code, stack }),
     })
-    // A null value would be a tombstone in a compacted topic.
-    if (isTruncated) return { topic: this.#topic, key, value: '', headers: origin }
     const own = headers.filter((header) => !header.key.startsWith(deadLetterHeaderPrefix))
     return { topic: this.#topic, key, value, headers: [...own, ...origin] }
   }

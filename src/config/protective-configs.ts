@@ -14,6 +14,7 @@ export function protectiveConfigs(own: ReadonlyMap<string, string>, holdsDeadLet
   const isQueueOrSnapshotted = isQueue || hasSnapshotPolicy(policy)
   return [...own.keys()].filter((name) => {
     if (name === 'lograft.restore.source' || name === initialPartitionsConfig) return true
+    if (name === 'lograft.dead.letters.keep') return true
     if (name.startsWith('lograft.')) return isQueueOrSnapshotted
     if (name === 'cleanup.policy') return isQueueOrSnapshotted || holdsDeadLetters
     if (name === 'retention.bytes' && isQueue) return true

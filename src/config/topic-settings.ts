@@ -39,6 +39,8 @@ export interface TopicSettings {
   readonly retentionMs: number
   /** `lograft.queue`: retention spares the unfinished jobs of the share group with the topic's name. */
   readonly isQueue: boolean
+  /** `lograft.dead.letters.keep`: retention spares the records that have no replay mark. */
+  readonly keepsDeadLetters: boolean
   /** `lograft.retention.prompt`. */
   readonly hasPromptRetention: boolean
   /** Whether retention acts at each deadline, instead of every `log.retention.check.interval.ms`. */
@@ -158,6 +160,9 @@ export function topicSettings(
   const limit = (n: number) => (n === unlimited ? Number.POSITIVE_INFINITY : n)
   const isTiered = value('remote.storage.enable')
   const isQueue = value('lograft.queue')
+  const keep = value('lograft.dead.letters.keep')
+  const keepsDeadLetters =
+    keep === 'auto' ? configs.get('errors.deadletterqueue.group.enable') === 'true' : keep === 'true'
   // A tiered topic or a queue is never compacted, even if the default that it inherits has changed since it was checked.
   const policies = listItems(unusable.size > 0 ? '' : value('log.cleanup.policy')).filter(
     (policy) => !(isTiered || isQueue) || policy !== 'compact',
@@ -208,6 +213,8 @@ export function topicSettings(
     retentionBytes,
     retentionMs,
     isQueue,
+    // Workers finish the records of a queue, so nobody marks them.
+    keepsDeadLetters: keepsDeadLetters && !isQueue,
     hasPromptRetention: isPrompt,
     actsAtDeadlines: isDerived('log.retention.check.interval.ms'),
     rollWindowMs: isDerived('log.roll.ms') || takesNotice ? rollWindowMs : Infinity,

@@ -17,6 +17,8 @@ export interface ReadableEnds {
   readonly lastStableOffset: number
   /** The oldest unfinished job of a declared queue. */
   readonly unfinishedFrom?: number
+  /** The oldest dead letter that is neither replayed nor dismissed. */
+  readonly pendingFrom?: number
 }
 
 /** What retention does with one segment, and why. */
@@ -29,6 +31,7 @@ export interface SegmentRetention<Segment = SegmentSummary> {
     | 'high watermark'
     | 'open transaction'
     | 'unfinished jobs'
+    | 'pending dead letters'
     | 'clocks'
     | 'earlier segment'
     | null
@@ -104,7 +107,13 @@ export function decideRetention<Segment extends SegmentSummary & Partial<Pick<Ag
 export function whyNeeded({ endOffset }: SegmentSummary, ends: ReadableEnds): SegmentRetention['heldBy'] {
   if (endOffset > ends.highWatermark) return 'high watermark'
   if (endOffset > ends.lastStableOffset) return 'open transaction'
-  return endOffset > (ends.unfinishedFrom ?? Infinity) ? 'unfinished jobs' : null
+  if (endOffset > (ends.unfinishedFrom ?? Infinity)) return 'unfinished jobs'
+  return endOffset > (ends.pendingFrom ?? Infinity) ? 'pending dead letters' : null
+}
+
+/** Whether a segment stays for as long as the application leaves its records unfinished. */
+export function isUnfinished(decision: SegmentRetention | undefined): boolean {
+  return decision?.heldBy === 'unfinished jobs' || decision?.heldBy === 'pending dead letters'
 }
 
 export function isRemoved({ rule, heldBy }: SegmentRetention): boolean {

@@ -2,7 +2,7 @@
 
 export const deadLetterHeaderPrefix = '__dlq.errors.'
 
-/** Kafka writes the first six. Only lograft's brokers write `topic.id` and `leader.epoch`, and only the client `truncated`. */
+/** Kafka writes the first six. Only lograft's brokers write `topic.id` and `leader.epoch`, and only clients before 0.11 `truncated`. */
 export type DeadLetterHeader =
   | 'topic'
   | 'partition'

@@ -50,8 +50,12 @@ export class ReplayMarks {
   }
 
   get firstPending(): number {
-    const [first] = this.ranges
-    return first?.from === 0 ? first.to : 0
+    return this.firstPendingFrom(0)
+  }
+
+  /** The first offset from `start` on that has no mark. */
+  firstPendingFrom(start: number): number {
+    return this.ranges.find(({ from, to }) => from <= start && start < to)?.to ?? start
   }
 
   has(offset: number): boolean {

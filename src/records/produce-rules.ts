@@ -38,6 +38,8 @@ export interface TopicRules {
 
 /** What all batches of one request share. */
 export interface ProduceCircumstances {
+  /** Whether the records are a broker's copies of stored ones, which no size limit may reject. */
+  readonly ignoresSizeLimits?: boolean
   /** The version of the Produce request. */
   readonly version: number
   readonly nowMs: number

@@ -16,7 +16,6 @@ import { deadLetterCalls } from '../../protocol/peer/dead-letter-calls.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { Controller } from '../controller/controller.ts'
 import { defaultTopic } from '../controller/new-topic.ts'
-import { sharedTopicSettings } from '../partitions/component-settings.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { type ArchivingRange, lengthOfReason } from '../share/failed-records.ts'
 import { type DeadLetter, type Omission, referenceBytes } from './dead-letter.ts'
@@ -50,11 +49,8 @@ interface Draft {
 const writesMax = 8
 const headersBytes = 256 * 1024
 const copiesBytes = 512 * 1024
-const copyBytesMax = 16 * 1024 * 1024
 /** A write that has been reading for this long sends what it has, so that others get their turn. */
 const readingMsMax = 1000
-/** How long originals may be unreadable before their dead letters are written without them. */
-const unreadableMsMax = 60_000
 /** How long a write may fail for a passing cause, such as an election, before the operator is told. */
 const quietMs = 10_000
 
@@ -65,7 +61,6 @@ export class DeadLetterWriter {
   readonly #writes = new Semaphore(writesMax)
   readonly #events: EventLimiter<BrokerEvent>
   readonly #unwritable = new Outages()
-  readonly #unreadable = new Outages()
 
   constructor(options: DeadLetterWriterOptions) {
     const { clock, calls, onEvent } = options
@@ -130,7 +125,7 @@ export class DeadLetterWriter {
     }
     const references = lettersOf(failed, referenceBytes(origin))
     const { letters, omissions, endOffset }: Draft = config.copiesRecord
-      ? await this.#withOriginals(source, references, topic)
+      ? await this.#withOriginals(source, references)
       : { letters: references, omissions: [], endOffset: (references.at(-1)?.offset ?? -1) + 1 }
     checkLeader(partition)
     if (letters.length === 0) return endOffset
@@ -192,13 +187,8 @@ export class DeadLetterWriter {
   }
 
   /** Adds the originals to as many of the dead letters as one write may hold. @throws Refused */
-  async #withOriginals(
-    source: DeadLetterSource,
-    letters: readonly DeadLetter[],
-    target: Topic,
-  ): Promise<Draft> {
-    const { clock, settings, loopBudget } = this.#options
-    const recordBytesMax = Math.min(sharedTopicSettings(settings, target).maxMessageBytes, copyBytesMax)
+  async #withOriginals(source: DeadLetterSource, letters: readonly DeadLetter[]): Promise<Draft> {
+    const { clock, loopBudget } = this.#options
     const deadline = clock.monotonic() + readingMsMax
     const draft: Draft = { letters: [], omissions: [], endOffset: 0 }
     let totalBytes = copiesBytes
@@ -208,12 +198,11 @@ export class DeadLetterWriter {
         if (at > 0 && (totalBytes <= 0 || clock.monotonic() > deadline)) break
         if (loopBudget.isSpent) await loopBudget.nextTurn()
         const offsets = letters.slice(at).map(({ offset }) => offset)
-        originals = await readOriginals(clock, source.partition, offsets, { recordBytesMax, totalBytes })
+        originals = await readOriginals(clock, source.partition, offsets, totalBytes)
       }
       const original = originals.shift()
       assert(original !== undefined, 'a read returns at least one original')
-      if (original.type !== 'unreadable') this.#unreadable.end(source)
-      else if (this.#unreadable.extend(source, clock.monotonic()) < unreadableMsMax) {
+      if (original.type === 'unreadable') {
         if (at > 0) break
         throw new Refused(
           'KAFKA_STORAGE_ERROR',

@@ -57,14 +57,6 @@ function headersOf(
   })
 }
 
-/** The dead letter, followed by what to try if it is too large: without its stack, and without its reason. */
-export function shorterFormsOf(letter: DeadLetter): DeadLetter[] {
-  const { reason } = letter
-  if (reason === null) return [letter]
-  const withoutStack = reason.stack === null ? [] : [{ ...letter, reason: { ...reason, stack: null } }]
-  return [letter, ...withoutStack, { ...letter, reason: null }]
-}
-
 /** An upper bound on the size of a reference without a reason. */
 export function referenceBytes({ groupId, topic }: Origin): number {
   return 360 + topic.length + Buffer.byteLength(groupId)

@@ -1,9 +1,7 @@
 /**
- * Appends dead letters to a partition that this broker leads, under the rules of a produce request with acks=all. A
- * copy that the topic rejects is replaced with a reference, so that no record can block its queue.
+ * Appends dead letters to a partition that this broker leads, under the rules of a produce request with acks=all. Only
+ * the topic's size limits do not apply: a copy is larger than its original, which its own topic has accepted.
  */
-import { assert } from '../../base/assert.ts'
-import type { ErrorName } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
 import type { Settings } from '../../config/settings.ts'
 import { withTimeout } from '../../io/waiting.ts'
@@ -21,11 +19,9 @@ import {
   batchOf,
   copyRecordOf,
   type DeadLetter,
-  type LetterRecord,
   type Omission,
   type Origin,
   referenceRecordOf,
-  shorterFormsOf,
 } from './dead-letter.ts'
 import { targetFault } from './target-rules.ts'
 
@@ -46,8 +42,6 @@ export interface LetterRequest {
 
 /** Shorter than the timeout of the peer call, so that the caller learns the cause. */
 const timeoutMs = 5000
-/** The errors that the same records would get again. */
-const contentErrors: ReadonlySet<ErrorName> = new Set(['INVALID_RECORD', 'MESSAGE_TOO_LARGE'])
 
 /** Resolves when all dead letters are committed. @throws Refused, after which some may be committed nevertheless */
 export async function appendLetters(
@@ -67,7 +61,8 @@ export async function appendLetters(
     ...letter,
     original: letter.original && Buffer.from(letter.original),
   }))
-  return { omissions: await new LetterAppender(options, partition, origin).run(owned) }
+  await new LetterAppender(options, partition, origin).run(owned)
+  return { omissions: [] }
 }
 
 /** Carries out one request. */
@@ -75,7 +70,6 @@ class LetterAppender {
   readonly #options: LetterAppenderOptions
   readonly #partition: Partition
   readonly #origin: Origin
-  readonly #omissions: Omission[] = []
   /** In monotonic ms. */
   readonly #deadline: number
 
@@ -86,70 +80,33 @@ class LetterAppender {
     this.#deadline = options.clock.monotonic() + timeoutMs
   }
 
-  async run(letters: readonly DeadLetter[]): Promise<Omission[]> {
+  async run(letters: readonly DeadLetter[]): Promise<void> {
     const { lostOffsets } = this.#options
     const partition = this.#partition
     const { epoch } = partition.replica
-    const batches = await this.#batchesOf(letters)
+    const batch = await this.#batchOf(letters)
     if (partition.settings.keepsSnapshots && lostOffsets.mustCompare(partition))
       await this.#inTime(lostOffsets.compare(partition))
     // Wait for earlier records first. Otherwise each retry would add duplicates to a partition that cannot commit.
     await this.#untilCommitted(epoch)
-    for (const batch of batches) await this.#append(batch, epoch)
+    await this.#append(batch, epoch)
     await this.#untilCommitted(epoch)
-    return this.#omissions
   }
 
-  /** Returns one batch if the topic accepts that, and otherwise one for each dead letter. */
-  async #batchesOf(letters: readonly DeadLetter[]): Promise<ValidBatch[]> {
-    const origin = this.#origin
-    const whole = await this.#validate(
-      letters.map((one) => copyRecordOf(origin, one) ?? referenceRecordOf(origin, one)),
-    )
-    if (!('code' in whole)) return [whole]
-    const batches: ValidBatch[] = []
-    for (const letter of letters) batches.push(await this.#batchOf(letter))
-    return batches
-  }
-
-  /** The reason never displaces the copy. */
-  async #batchOf(letter: DeadLetter): Promise<ValidBatch> {
-    const forms = shorterFormsOf(letter)
-    let detail: string | undefined
-    for (const form of forms) {
-      const copy = copyRecordOf(this.#origin, form)
-      if (copy === null) break
-      const verdict = await this.#validate([copy])
-      if (!('code' in verdict)) return verdict
-      detail = verdict.detail
-      if (verdict.code !== 'MESSAGE_TOO_LARGE') break
-    }
-    if (detail !== undefined)
-      this.#omissions.push({ offset: letter.offset, reason: `the topic rejects the copy: ${detail}` })
-    for (const [at, form] of forms.entries()) {
-      const verdict = await this.#validate([referenceRecordOf(this.#origin, form)])
-      if (!('code' in verdict)) return verdict
-      if (at === forms.length - 1)
-        throw new Refused(
-          verdict.code,
-          `its configs reject even a dead letter without a copy: ${verdict.detail}`,
-        )
-    }
-    assert(false, 'a dead letter has at least one form')
-  }
-
-  /** Returns a fault only if it lies in the records. @throws Refused for any other */
-  async #validate(records: readonly LetterRecord[]): Promise<Verdict> {
-    const partition = this.#partition
-    const request = { version: Produce.clientMax, nowMs: this.#options.clock.now(), allowsDelays: true }
-    const batch = batchOf(records, request.nowMs)
+  /** @throws Refused, with INVALID_CONFIG if the topic would reject the same records again */
+  async #batchOf(letters: readonly DeadLetter[]): Promise<ValidBatch> {
+    const [partition, origin] = [this.#partition, this.#origin]
+    const nowMs = this.#options.clock.now()
+    const request = { version: Produce.clientMax, nowMs, allowsDelays: true, ignoresSizeLimits: true }
+    const records = letters.map((one) => copyRecordOf(origin, one) ?? referenceRecordOf(origin, one))
+    const batch = batchOf(records, nowMs)
     let verdict = await this.#inTime(
       new Promise<Verdict>((resolve) => this.#options.validator.validate(partition, batch, request, resolve)),
     )
     if (!('code' in verdict) && !partition.knowsSchemas(verdict))
       verdict = (await this.#inTime(partition.loadSchemas(verdict))) ?? verdict
-    if ('code' in verdict && !contentErrors.has(verdict.code)) throw new Refused(verdict.code, verdict.detail)
-    return verdict
+    if (!('code' in verdict)) return verdict
+    throw new Refused(verdict.code === 'INVALID_RECORD' ? 'INVALID_CONFIG' : verdict.code, verdict.detail)
   }
 
   async #append(verdict: ValidBatch, epoch: number): Promise<void> {

@@ -19,25 +19,22 @@ export type Original =
   /** The offset belongs to a control batch, so it was never a job. */
   | { readonly type: 'control' }
 
-export interface CopyLimits {
-  readonly recordBytesMax: number
-  /** A read stops after the record that reaches this size. */
-  readonly totalBytes: number
-}
-
 const timeoutMs = 10_000
 const removed: Original = { type: 'omitted', reason: 'retention or compaction has removed it' }
 
-/** Reads at most one batch. Returns the originals of a prefix of the ascending offsets, which has at least one. */
+/**
+ * Reads at most one batch. Returns the originals of a prefix of the ascending offsets, which has at least one.
+ * @param totalBytes the read stops after the record that reaches this size
+ */
 export function readOriginals(
   clock: Clock,
   partition: Partition,
   offsets: readonly number[],
-  limits: CopyLimits,
+  totalBytes: number,
 ): Promise<Original[]> {
   const unreadable = (cause: string): Original[] =>
     offsets.map(() => ({ type: 'unreadable', reason: `it cannot be read: ${cause}` }))
-  const reading = read(partition, offsets, limits).catch((error: unknown) => {
+  const reading = read(partition, offsets, totalBytes).catch((error: unknown) => {
     if (error instanceof Refused || error instanceof Faulted) return unreadable(error.message)
     throw error
   })
@@ -47,7 +44,7 @@ export function readOriginals(
 async function read(
   partition: Partition,
   offsets: readonly number[],
-  limits: CopyLimits,
+  totalBytes: number,
 ): Promise<Original[]> {
   const [first = 0] = offsets
   const below = (end: number) => offsets.filter((offset) => offset < end)
@@ -63,7 +60,7 @@ async function read(
     if (first < baseOffset(batch, 0)) return below(baseOffset(batch, 0)).map(() => removed)
     const wanted = below(nextOffset(batch, 0))
     if (isControl(batch, 0)) return wanted.map(() => ({ type: 'control' }))
-    return originalsIn(batch, wanted, limits, expandedBytesMaxOf(partition.settings))
+    return originalsIn(batch, wanted, totalBytes, expandedBytesMaxOf(partition.settings))
   } finally {
     releaseAll(batches)
   }
@@ -72,7 +69,7 @@ async function read(
 function originalsIn(
   batch: Buffer,
   offsets: readonly number[],
-  { recordBytesMax, totalBytes }: CopyLimits,
+  totalBytes: number,
   maxExpandedBytes: number,
 ): Original[] {
   const originals: Original[] = []
@@ -83,16 +80,8 @@ function originalsIn(
     forEachRecord(batch, 0, { maxExpandedBytes }, (record) => {
       while (next() < record.offset) originals.push(removed)
       if (next() !== record.offset) return next() < Infinity
-      const size = recordBodySize(record, 0, 0)
-      if (size > recordBytesMax) {
-        originals.push({
-          type: 'omitted',
-          reason: `it has ${size} bytes, and a copy may have ${recordBytesMax}`,
-        })
-        return true
-      }
       originals.push({ type: 'found', batch: batchOf([record], -1) })
-      bytes += size
+      bytes += recordBodySize(record, 0, 0)
       return bytes < totalBytes
     })
   } catch (error) {

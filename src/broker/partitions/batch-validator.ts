@@ -72,6 +72,8 @@ const drainMs = 2000
 const groupThreadsMin = 3
 const notLeader: Verdict = { code: 'NOT_LEADER_OR_FOLLOWER', detail: '' }
 
+const noSizeLimits = { maxBatchBytes: Infinity, recordBytesMax: Infinity }
+
 export class BatchValidator {
   readonly #options: BatchValidatorOptions
   readonly #queues = new Map<Partition, PartitionQueue>()
@@ -98,7 +100,9 @@ export class BatchValidator {
     request: ProduceCircumstances,
     onVerdict: (verdict: Verdict) => void,
   ): void {
-    const rules = partition.produceRules(request)
+    const own = partition.produceRules(request)
+    const rules =
+      request.ignoresSizeLimits === true ? { ...own, topic: { ...own.topic, ...noSizeLimits } } : own
     const isFirst = !this.#queues.has(partition)
     let verdict = this.#serves(partition) ? validateHeader(records, rules) : notLeader
     if (verdict === null && this.#groups !== null && this.#suitsGroup(records, rules)) {

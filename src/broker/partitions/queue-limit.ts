@@ -8,7 +8,7 @@ import type { Topic } from '../../machines/cluster/state.ts'
 import { queueConfig } from '../../protocol/queues.ts'
 import type { Replica } from '../../replica/replica.ts'
 
-/** The offset of a queue's oldest unfinished job in one partition, as a leader has learned it in one epoch. */
+/** The offset of the oldest unfinished job or pending dead letter in one partition, as a leader has learned it in one epoch. */
 export interface QueueStart {
   readonly leaderEpoch: number
   readonly offset: number
@@ -31,9 +31,14 @@ export function knowsQueueStart({ queueStart, replica }: QueuePartition): boolea
   return queueStart?.leaderEpoch === replica.epoch
 }
 
-/** The offset from which retention must keep all records. That is all of a queue while its progress is unknown. */
+/** Whether retention spares the topic's unfinished jobs or its pending dead letters. */
+export function hasHold({ isQueue, keepsDeadLetters }: TopicSettings): boolean {
+  return isQueue || keepsDeadLetters
+}
+
+/** The offset from which retention must keep all records. A hold covers the whole log while its start is unknown. */
 export function unfinishedFrom(partition: QueuePartition, settings = partition.settings): number {
-  if (!settings.isQueue) return Infinity
+  if (!hasHold(settings)) return Infinity
   return knowsQueueStart(partition) ? (partition.queueStart?.offset ?? 0) : 0
 }
 

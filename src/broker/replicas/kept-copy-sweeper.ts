@@ -216,14 +216,14 @@ export class KeptCopySweeper {
     if (copy.reason === 'unchecked') return await this.#compare(copy, topic, partition)
     const leader = await calls.callLeader(partition, peerCalls.logBounds, { ...partition, epoch: -1 })
     if (copy.reason === 'torn') await this.#reportMissing(copy, topic, partition)
-    const { retentionMs, deleteRetentionMs, isQueue } = sharedTopicSettings(settings, topic)
+    const { retentionMs, deleteRetentionMs, isQueue, keepsDeadLetters } = sharedTopicSettings(settings, topic)
     // Take each end of the age from two clocks, so that one wrong clock deletes nothing.
     const nowMs = Math.min(world.clock.now(), leader.wallMs)
     let ageMs = nowMs - copy.keptAtMs
     if (ageMs >= Math.min(retentionMs, deleteRetentionMs))
       ageMs = Math.min(ageMs, nowMs - (await this.#newestTimestamp(copy)))
-    // Retention spares the unfinished jobs of a queue.
-    if (ageMs >= retentionMs && !isQueue) return await this.#remove(copy)
+    // Retention spares the unfinished jobs of a queue, and pending dead letters.
+    if (ageMs >= retentionMs && !isQueue && !keepsDeadLetters) return await this.#remove(copy)
     // A copy that outlasts the tombstones after it may hold the values that they have deleted.
     await this.#removeBelow(
       copy,

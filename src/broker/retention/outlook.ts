@@ -1,6 +1,7 @@
 /** What retention's decisions mean for a partition as a whole. The broker schedules by this, and operators see it. */
 import { graceMsOf } from '../../config/retention-schedule.ts'
 import {
+  isUnfinished,
   type ReadableEnds,
   type RetentionLimits,
   type SegmentRetention,
@@ -26,9 +27,9 @@ export function oldestAgeMsOf({ nowMs, decisions }: RetentionPlan): number | nul
   return segment === undefined || segment.bytes === 0 ? null : nowMs - segment.firstAppendMs
 }
 
-/** For how long the oldest record has outlived `retention.ms` and its grace; 0 if it has not, or if a queue needs it. */
+/** For how long the oldest record has outlived `retention.ms` and its grace; 0 if it has not, or if it is unfinished. */
 export function overdueMsOf(plan: RetentionPlan): number {
-  if (plan.decisions[0]?.heldBy === 'unfinished jobs') return 0
+  if (isUnfinished(plan.decisions[0])) return 0
   const { retentionMs } = plan.limits
   return Math.max(0, (oldestAgeMsOf(plan) ?? 0) - retentionMs - graceMsOf(retentionMs))
 }

@@ -18,6 +18,7 @@ import type { SegmentSummary } from '../../log/log.ts'
 import {
   decideRetention,
   isRemoved,
+  isUnfinished,
   type RetentionLimits,
   retentionStart,
   segmentsOfBothTiers,
@@ -32,7 +33,7 @@ import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import { isInternalTopic } from '../partitions/internal-topics.ts'
 import { limitEvents } from '../partitions/limit-events.ts'
 import type { Partition, PartitionWatcher } from '../partitions/partition.ts'
-import { unfinishedFrom } from '../partitions/queue-limit.ts'
+import { hasHold, unfinishedFrom } from '../partitions/queue-limit.ts'
 import type { QueueHolds } from '../share/queue-holds.ts'
 import { DeadlineQueue } from './deadline-queue.ts'
 import { ListedOffsets, overdueStart } from './listed-offsets.ts'
@@ -45,7 +46,7 @@ export interface RetentionOptions {
   readonly settings: Settings
   readonly image: Readonly<ClusterState>
   readonly partitions: Pick<HostedPartitions, 'all' | 'onConfigured'>
-  readonly queueHolds: Pick<QueueHolds, 'checkFinished'>
+  readonly queueHolds: Pick<QueueHolds, 'checkFinished' | 'refresh'>
   /** Makes the leader of a tiered partition remove expired objects, and list those of its first index object. */
   readonly maintainObjects: (partition: Partition) => void
   readonly isOutOfSpace: (nodeId: number) => boolean
@@ -114,7 +115,9 @@ export class Retention extends BackgroundLoop {
     const effective = partition.topic.name === schemasTopicName ? unlimited : settings
     const { latestMs: nowMs, aged } = this.timeOf(partition)
     const { highWatermark, lastStableOffset } = partition
-    const ends = { highWatermark, lastStableOffset, unfinishedFrom: unfinishedFrom(partition, settings) }
+    const from = unfinishedFrom(partition, settings)
+    const hold = settings.keepsDeadLetters ? { pendingFrom: from } : { unfinishedFrom: from }
+    const ends = { highWatermark, lastStableOffset, ...hold }
     return {
       nowMs,
       limits: effective,
@@ -178,6 +181,7 @@ export class Retention extends BackgroundLoop {
       if (endsNotices) {
         watched.listed = null
         watched.ledEpoch = partition.replica.epoch
+        if (partition.settings.keepsDeadLetters) await this.#options.queueHolds.refresh([partition])
       }
       await this.#check(watched, true)
     }
@@ -257,7 +261,7 @@ export class Retention extends BackgroundLoop {
     // An index object has the age of its newest records, so it hides the deadline of its oldest.
     const isHidden = log.manifest.entries[0]?.kind === 'index'
     if (isHidden) maintainObjects(partition)
-    const isPolled = isHidden || plan.decisions[0]?.heldBy === 'unfinished jobs'
+    const isPolled = isHidden || isUnfinished(plan.decisions[0])
     // A notice period also ends when a disk fills up, which no change of the partition announces.
     const untilDueMs = watched.isSpared ? 0 : untilExpiryMs(plan)
     this.#checks.set(watched, Math.min(untilDueMs, isPolled ? retryMs : Infinity))
@@ -309,7 +313,7 @@ export class Retention extends BackgroundLoop {
   }
 
   async #advanceLogStart(partition: Partition, to: number): Promise<void> {
-    if (partition.settings.isQueue) await this.#options.queueHolds.checkFinished(partition, to)
+    if (hasHold(partition.settings)) await this.#options.queueHolds.checkFinished(partition, to)
     await partition.replica.advanceLogStart(to)
   }
 

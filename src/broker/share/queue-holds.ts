@@ -2,20 +2,23 @@
  * Tells the partitions of declared queues that this broker leads where their unfinished jobs begin, which holds back
  * retention and limits producers (partitions/queue-limit.ts). A delivery reports each committed write. The group's
  * coordinator is asked as well, for a new leader, and because an operator can reset or delete the group.
+ * The partitions of dead-letter topics learn in the same way where their pending records begin.
  */
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { Alarm } from '../../io/alarm.ts'
 import { EventLimiter } from '../../io/event-limiter.ts'
 import { TaskScope } from '../../io/task-scope.ts'
-import type { ClusterState } from '../../machines/cluster/state.ts'
+import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
+import { jobCalls } from '../../protocol/peer/job-calls.ts'
 import { startCalls } from '../../protocol/peer/start-calls.ts'
+import { ReplayMarks, replayGroupOf } from '../../protocol/replay-marks.ts'
 import { askLeaders, type LeaderCaller } from '../cluster/ask-leaders.ts'
 import { groupPartition } from '../groups/coordinators.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
 import { groupsTopicName } from '../partitions/internal-topics.ts'
 import type { Partition } from '../partitions/partition.ts'
-import { isAtQueueLimit, knowsQueueStart, unfinishedFrom } from '../partitions/queue-limit.ts'
+import { hasHold, isAtQueueLimit, knowsQueueStart, unfinishedFrom } from '../partitions/queue-limit.ts'
 import { intactEndOf } from './state-loader.ts'
 
 export interface QueueHoldsOptions extends LeaderCaller {
@@ -50,11 +53,11 @@ export class QueueHolds {
    * @throws Refused
    */
   async checkFinished(partition: Partition, end: number): Promise<void> {
-    const isFresh = await this.#refresh([partition])
+    const isFresh = await this.refresh([partition])
     if (!isFresh || unfinishedFrom(partition) < end)
       throw new Refused(
         'COORDINATOR_NOT_AVAILABLE',
-        `${partition.name} may have unfinished jobs below ${end}`,
+        `${partition.name} may have unfinished records below ${end}`,
       )
   }
 
@@ -63,10 +66,10 @@ export class QueueHolds {
   }
 
   #watch(partition: Partition): void {
-    if (!partition.settings.isQueue || this.#queues.has(partition)) return
+    if (!hasHold(partition.settings) || this.#queues.has(partition)) return
     const watcher = {
       partitionChanged: (): void => {
-        if (partition.isClosed || !partition.settings.isQueue) {
+        if (partition.isClosed || !hasHold(partition.settings)) {
           this.#queues.delete(partition)
           partition.unwatch(watcher)
           partition.queueStart = null
@@ -88,7 +91,7 @@ export class QueueHolds {
 
   async #runRound(): Promise<void> {
     this.#isRefreshing = true
-    await this.#refresh(this.#led())
+    await this.refresh(this.#led())
     this.#isRefreshing = false
     const led = this.#led()
     for (const partition of led)
@@ -97,34 +100,55 @@ export class QueueHolds {
   }
 
   /** Resolves with whether every coordinator has responded. */
-  async #refresh(partitions: readonly Partition[]): Promise<boolean> {
+  async refresh(partitions: readonly Partition[]): Promise<boolean> {
     const groups = this.#options.image.topics.byName(groupsTopicName)
-    if (groups === undefined) {
-      for (const partition of partitions)
-        partition.queueStart = { leaderEpoch: partition.replica.epoch, offset: 0 }
-      return true
-    }
+    // Dead-letter topics are usually empty, and then need no call.
+    const asksNobody = ({ settings, start, highWatermark }: Partition) =>
+      settings.keepsDeadLetters && start === highWatermark
+    const asked = groups === undefined ? [] : partitions.filter((partition) => !asksNobody(partition))
+    for (const partition of partitions)
+      if (groups === undefined || asksNobody(partition))
+        partition.queueStart = { leaderEpoch: partition.replica.epoch, offset: partition.start }
+    if (groups === undefined) return true
+    const areFresh = await Promise.all([
+      this.#refreshQueues(
+        groups,
+        asked.filter(({ settings }) => settings.isQueue),
+      ),
+      this.#refreshDeadLetters(
+        groups,
+        asked.filter(({ settings }) => settings.keepsDeadLetters),
+      ),
+    ])
+    return areFresh.every(Boolean)
+  }
+
+  async #refreshQueues(groups: Topic, partitions: readonly Partition[]): Promise<boolean> {
     const queries = partitions.map((partition) => {
-      const { topic, index, replica, queueStart } = partition
+      const { topic, index } = partition
       return {
-        topicId: groups.id,
-        index: groupPartition(topic.name, groups.placements.length),
+        ...queryOf(groups, topic.name, partition),
         groupId: topic.name,
         partitions: [{ topic: topic.name, topicId: topic.id, index }],
-        asked: { partition, leaderEpoch: replica.epoch, queueStart },
       }
     })
     const responses = await askLeaders(this.#options, startCalls.groupStarts, queries)
-    for (const [{ asked }, result] of responses) {
-      const { partition, leaderEpoch, queueStart } = asked
-      if (result === undefined || !partition.isReady || partition.replica.epoch !== leaderEpoch) continue
-      const [stored] = result.starts
-      const offset = stored === undefined ? 0 : Math.min(stored.offset, intactEndOf(partition, stored))
-      // What a delivery has reported during the call is at least as new as the response.
-      if (partition.queueStart === queueStart || !knowsQueueStart(partition))
-        partition.queueStart = { leaderEpoch, offset }
-    }
-    return responses.every(([, result]) => result !== undefined)
+    return storeStarts(responses, (partition, { starts: [stored] }) =>
+      stored === undefined ? 0 : Math.min(stored.offset, intactEndOf(partition, stored)),
+    )
+  }
+
+  async #refreshDeadLetters(groups: Topic, partitions: readonly Partition[]): Promise<boolean> {
+    const queries = partitions.map((partition) => {
+      const topic = partition.topic.name
+      return { ...queryOf(groups, replayGroupOf(topic), partition), topic }
+    })
+    const responses = await askLeaders(this.#options, jobCalls.replayMarks, queries)
+    return storeStarts(responses, (partition, result) => {
+      const stored = result.partitions.find(({ index }) => index === partition.index)
+      const intact = stored && { ...stored, offset: Math.min(stored.offset, intactEndOf(partition, stored)) }
+      return ReplayMarks.of(intact).firstPendingFrom(partition.start)
+    })
   }
 
   #reportFull(partition: Partition): void {
@@ -140,4 +164,33 @@ export class QueueHolds {
       groupId: topic.name,
     })
   }
+}
+
+/** Addresses the coordinator of a group, and remembers the partition's state at the time of the question. */
+function queryOf(groups: Topic, groupId: string, partition: Partition) {
+  const { replica, queueStart } = partition
+  return {
+    topicId: groups.id,
+    index: groupPartition(groupId, groups.placements.length),
+    asked: { partition, leaderEpoch: replica.epoch, queueStart },
+  }
+}
+
+/** Returns whether every query has a result. */
+function storeStarts<Result>(
+  responses: readonly (readonly [ReturnType<typeof queryOf>, Result | undefined])[],
+  offsetOf: (partition: Partition, result: Result) => number,
+): boolean {
+  for (const [{ asked }, result] of responses) {
+    const { partition, leaderEpoch, queueStart } = asked
+    if (result === undefined || !partition.isReady || partition.replica.epoch !== leaderEpoch) continue
+    // What a delivery has reported during the call is at least as new as the response.
+    if (
+      partition.settings.keepsDeadLetters ||
+      partition.queueStart === queueStart ||
+      !knowsQueueStart(partition)
+    )
+      partition.queueStart = { leaderEpoch, offset: offsetOf(partition, result) }
+  }
+  return responses.every(([, result]) => result !== undefined)
 }

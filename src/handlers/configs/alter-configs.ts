@@ -14,12 +14,7 @@ import { initialPartitionsConfig } from '../../config/topic-table.ts'
 import { invalidSetting, listItems } from '../../config/values.ts'
 import type { ConfigAlteration } from '../../machines/cluster/config-removals.ts'
 import { checkGroupConfigsEnabled } from '../../machines/cluster/group-configs.ts'
-import {
-  afterGroupRemovals,
-  type LoweredLimit,
-  loweredDeadLetterLimits,
-  unintendedLoss,
-} from '../../machines/cluster/protected-topics.ts'
+import { afterGroupRemovals, unintendedLoss } from '../../machines/cluster/protected-topics.ts'
 import { AlterConfigs } from '../../protocol/apis/alter-configs.ts'
 import { IncrementalAlterConfigs } from '../../protocol/apis/incremental-alter-configs.ts'
 import { handler, type RequestContext } from '../handler.ts'
@@ -184,9 +179,7 @@ async function alterTopic(broker: Broker, name: string, alteration: Alteration):
         )
   const change = keepingInherited('topic', described, alteration, broker)
   const isReported = topic !== undefined && change.isGuarded === true && !change.validateOnly
-  const lowered = isReported ? loweredDeadLetterLimits(broker.image, topic, change.set) : []
   await broker.controller.alterTopicConfigs({ topic: name, ...change })
-  for (const limit of lowered) reportLoweredLimit(broker, name, limit)
   if (isReported && change.set.has(initialPartitionsConfig)) reportDeclaredFact(broker, name)
 }
 
@@ -196,14 +189,6 @@ function reportDeclaredFact(broker: Broker, topic: string): void {
     `a client has set ${initialPartitionsConfig} of topic '${topic}', which the cluster records itself and does not list for Kafka's tools. ` +
     "A tool that declares it keeps reporting a difference: remove it from the tool's declaration"
   broker.hourlyEvents.reportLimited(message, { level: 'warn', event: 'config.ignored', message, topic })
-}
-
-/** A request that names a limit is accepted, although a form may only have submitted its default. */
-function reportLoweredLimit(broker: Broker, topic: string, { name, from, to }: LoweredLimit): void {
-  const message =
-    `a client has changed ${name} of the dead-letter topic '${topic}' from ${from ?? 'the default'} to ${to}, ` +
-    `so failed jobs beyond that limit are deleted. If that was not intended, raise it with \`lograft topic alter ${topic} --config ${name}=VALUE\``
-  broker.hourlyEvents.reportLimited(message, { level: 'warn', event: 'topic.limit.lowered', message, topic })
 }
 
 /**

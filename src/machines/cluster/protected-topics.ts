@@ -85,9 +85,8 @@ function checkSnapshotsRespected({ name: topic, configs }: Topic, set: Configs):
   if (lowered !== undefined) throw unintendedLoss(topic, lowered.name, lowered.to)
 }
 
-export interface LoweredLimit {
+interface LoweredLimit {
   readonly name: string
-  readonly from: string | undefined
   readonly to: string
 }
 
@@ -96,17 +95,8 @@ function loweredLimits(configs: Configs, set: Configs): LoweredLimit[] {
   const limitOf = (value: string | undefined): number => (isLimit(value) ? Number(value) : Infinity)
   return retentionLimits.flatMap((name) => {
     const [from, to] = [configs.get(name), set.get(name)?.trim()]
-    return to !== undefined && limitOf(topicConfigOf(name, to)) < limitOf(from) ? [{ name, from, to }] : []
+    return to !== undefined && limitOf(topicConfigOf(name, to)) < limitOf(from) ? [{ name, to }] : []
   })
-}
-
-/** Returns the limits that `set` lowers on the dead-letter topic of a queue; none for other topics. */
-export function loweredDeadLetterLimits(
-  state: Readonly<ClusterState>,
-  topic: Topic,
-  set: Configs,
-): LoweredLimit[] {
-  return holdsDeadLetters(state, topic) ? loweredLimits(topic.configs, set) : []
 }
 
 function checkFactKept({ name: topic, configs }: Topic, set: Configs): void {

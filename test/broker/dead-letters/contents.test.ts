@@ -74,18 +74,21 @@ t.test('a copy comes from a batch of any codec, and has no forged headers', (t) 
   }),
 )
 
-t.test('only the records that are too large for the topic lose their copy', (t) =>
-  Queue.run({}, async (queue) => {
+t.test("a copy is complete, whatever the topic's size limit", (t) =>
+  Queue.run({ brokers: 2 }, async (queue) => {
     await queue.configure(copying)
-    // The second fits without the added headers.
-    for (const size of [500, 900, 5000, 500]) await queue.send(1, 'x'.repeat(size))
-    queue.work()
-    await queue.cluster.until(() => queue.acknowledged === 4)
     await queue.createTarget({ 'max.message.bytes': '1000' })
-    const copy = `null=${'x'.repeat(500)}`
-    t.strictSame(await queue.contents(4), [copy, 'null=null', 'null=null', copy])
-    t.equal(queue.metric('omittedCopies'), 2)
-    t.match(queue.messages('incomplete'), [/offset 2 only names its record, because it has 5\d+ bytes/])
+    const sizes = [900, 5000, 17 * 2 ** 20]
+    const limits = { requestBytesMax: 2 ** 25, bufferBytesMax: 2 ** 26 }
+    const producer = queue.client.producer({ compression: 'gzip', ...limits })
+    for (const size of sizes) await producer.send({ topic: 'jobs', value: Buffer.alloc(size, 'x') })
+    queue.work()
+    const letters = await queue.letters(3)
+    t.strictSame(
+      letters.map(({ content }) => content.length - 'null='.length),
+      sizes,
+    )
+    t.match(letters[0]?.headers.join(), /message=bad.*stack=/s)
   }),
 )
 
@@ -164,17 +167,5 @@ t.test("below level 6, a dead letter has Kafka's message", (t) =>
         (text) => `__dlq.errors.message=${text}`,
       ),
     )
-  }),
-)
-
-t.test('a stack that makes a dead letter too large gives way to the copy', (t) =>
-  Queue.run({}, async (queue) => {
-    await queue.createTarget({ 'max.message.bytes': '800' })
-    await queue.configure(copying)
-    await queue.send(1, 'x'.repeat(200))
-    queue.work()
-    const [letter] = await queue.letters(1)
-    t.equal(letter?.content, `null=${'x'.repeat(200)}`)
-    t.match(letter?.headers.join(), /message=bad(?!.*stack)/s)
   }),
 )

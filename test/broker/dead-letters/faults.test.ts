@@ -97,50 +97,59 @@ t.test('a dead letter that exceeds its share of the reserve waits for disk space
   }),
 )
 
-for (const [title, outageMs, omitted] of [
-  ['a copy waits for the object store', 30_000, 0],
-  ['after a minute without the object store, a dead letter only names its record', 100_000, 1],
-] as const) {
-  t.test(title, (t) =>
-    TieredCluster.run(
-      { brokers: 1, configs: { 'local.retention.ms': '600000', 'local.retention.bytes': '-1' } },
-      (tier, cluster) =>
-        cluster.withClient(async (client) => {
-          const queue = new Queue(cluster, client)
-          await queue.configure({ [topicConfig]: target, ...copying })
-          await cluster.produce('orders', ['job'])
-          queue.work(reject, { topics: ['orders'] })
-          await cluster.until(() => queue.acknowledged === 1)
-          await tier.alter({ 'local.retention.ms': '0' })
-          await cluster.until(() => tier.leader.localStart === 1)
-          tier.setFaults({ state: 'down' })
-          await queue.createTarget()
-          await cluster.pass(outageMs)
-          t.equal(queue.metric('written'), omitted)
-          tier.setFaults({ state: 'up' })
-          t.strictSame(await queue.contents(1), [omitted === 0 ? 'job=job' : 'null=null'])
-        }),
-    ),
-  )
-}
+t.test('a copy waits for the object store', (t) =>
+  TieredCluster.run(
+    { brokers: 1, configs: { 'local.retention.ms': '600000', 'local.retention.bytes': '-1' } },
+    (tier, cluster) =>
+      cluster.withClient(async (client) => {
+        const queue = new Queue(cluster, client)
+        await queue.configure({ [topicConfig]: target, ...copying })
+        await cluster.produce('orders', ['job'])
+        queue.work(reject, { topics: ['orders'] })
+        await cluster.until(() => queue.acknowledged === 1)
+        await tier.alter({ 'local.retention.ms': '0' })
+        await cluster.until(() => tier.leader.localStart === 1)
+        tier.setFaults({ state: 'down' })
+        await queue.createTarget()
+        await cluster.pass(100_000)
+        t.equal(queue.metric('written'), 0)
+        tier.setFaults({ state: 'up' })
+        t.strictSame(await queue.contents(1), ['job=job'])
+      }),
+  ),
+)
 
-t.test('a topic with schema validation gets copies of only the values that it allows', async (t) => {
-  const configs = { ...consent, 'lograft.value.schema.validation': 'true' }
-  const cluster = await clusterFor(t, { http: true, topics: ['jobs', { name: target, configs }] })
-  const response = await fetch(`${cluster.brokers[0]?.http}/subjects/${target}-value/versions`, {
-    method: 'POST',
-    headers: { 'content-type': 'application/json' },
-    body: JSON.stringify({ schema: '"int"' }),
-  })
-  t.match(await response.json(), { id: 1 })
-  const client = clientFor(t, cluster)
-  await client.admin().alterConfigs({ type: 'group', name: 'workers' }, { [topicConfig]: target, ...copying })
-  const values = [Buffer.from('text'), Buffer.from([0, 0, 0, 0, 1, 2]), Buffer.from([0, 0, 0, 0, 9, 2])]
-  await client.producer().sendAll(values.map((value) => ({ topic: 'jobs', value })))
-  void client.shareConsumer({ groupId: 'workers', topics: ['jobs'], from: 'beginning' }).run(reject)
-  await until('all dead letters are written', async () => (await cluster.records(target)).length === 3)
-  t.strictSame(
-    (await cluster.records(target)).map(({ value }) => value),
-    [null, values[1], null],
-  )
-})
+t.test(
+  'a topic with schema validation gets no truncated copy, and the whole ones once it allows them',
+  async (t) => {
+    const configs = { ...consent, 'lograft.value.schema.validation': 'true' }
+    const events: string[] = []
+    const cluster = await clusterFor(t, {
+      http: true,
+      onEvent: ({ event }) => events.push(event),
+      topics: ['jobs', { name: target, configs }],
+    })
+    const response = await fetch(`${cluster.brokers[0]?.http}/subjects/${target}-value/versions`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ schema: '"int"' }),
+    })
+    t.match(await response.json(), { id: 1 })
+    const client = clientFor(t, cluster)
+    await client
+      .admin()
+      .alterConfigs({ type: 'group', name: 'workers' }, { [topicConfig]: target, ...copying })
+    const values = [Buffer.from('text'), Buffer.from([0, 0, 0, 0, 1, 2]), Buffer.from([0, 0, 0, 0, 9, 2])]
+    await client.producer().sendAll(values.map((value) => ({ topic: 'jobs', value })))
+    void client.shareConsumer({ groupId: 'workers', topics: ['jobs'], from: 'beginning' }).run(reject)
+    await until('the broker reports the cause', () => events.includes('share.dead.letter.failed'))
+    await client
+      .admin()
+      .alterConfigs({ type: 'topic', name: target }, { 'lograft.value.schema.validation': false })
+    await until('all dead letters are written', async () => (await cluster.records(target)).length === 3)
+    t.strictSame(
+      (await cluster.records(target)).map(({ value }) => value),
+      values,
+    )
+  },
+)

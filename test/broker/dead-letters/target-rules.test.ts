@@ -105,10 +105,10 @@ t.test('a created topic ignores a compacting default, and dead letters wait whil
 t.test('pending dead letters take no locks, and are discarded when the config is deleted', (t) =>
   Queue.run({}, async (queue) => {
     await queue.configure({ 'share.partition.max.record.locks': '100' })
-    await queue.createTarget({ 'max.message.bytes': '100' })
+    await queue.createTarget({ 'errors.deadletterqueue.group.enable': 'false' })
     for (const count of [100, 20]) await queue.send(count)
     queue.work()
-    await queue.untilFailure(/its configs reject even a dead letter without a copy/)
+    await queue.untilFailure(/does not accept dead letters/)
     await queue.cluster.until(() => queue.acknowledged === 120)
     await queue.configure({ [topicConfig]: null })
     const admin = queue.client.admin()

@@ -69,7 +69,7 @@ t.test('retention and scrubbing keep turns of the event loop short', async (t) =
             agreedClock,
             maintainObjects: () => {},
             isOutOfSpace: () => false,
-            queueHolds: { checkFinished: async () => {} },
+            queueHolds: { refresh: async () => true, checkFinished: async () => {} },
           })
     sweeper.start()
     await clock.advance(options.settings.get('log.retention.check.interval.ms'))

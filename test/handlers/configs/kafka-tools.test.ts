@@ -140,8 +140,6 @@ t.test(
       await tools.strimziReconcile(topic, edit)
       t.strictSame(await tools.own(topic), configs === queue ? { ...letters, ...edit } : edit)
       t.equal(await tools.change(topicNamed(topic), { 'retention.ms': '60000' }), 'NONE')
-      const warnings = node.events.filter((one) => one.event === 'topic.limit.lowered' && one.topic === topic)
-      t.equal(warnings.length, configs === queue ? 1 : 0, 'a lower limit for failed jobs causes a warning')
     }
   },
 )

@@ -175,7 +175,7 @@ export class LeaderCounts {
     const marks = ReplayMarks.of({ offset: Math.min(offset, intactEndOf(partition, query)), metadata })
     const counts = new Map(origins.map((origin) => [hashOf(origin), 0]))
     const { start, highWatermark, lastStableOffset: to } = partition
-    const from = marks.ranges.find((range) => range.from <= start && start < range.to)?.to ?? start
+    const from = marks.firstPendingFrom(start)
     const isScanned = await this.#cache.scan(
       { partition, isolation: 'read_committed', projection: originHashes, from, to, budget },
       (first, after, hash) => {

@@ -175,6 +175,11 @@ function remedyOf(topic: TopicOnDisk): Remedy {
         'An open transaction keeps its records. This lists the transactions; `lograft transaction abort` ends one.',
     }
   if (configs['remote.storage.enable'] === 'true') return forTiered(name, configs, largest)
+  if (oldest?.holdAtExpiry === 'pending dead letters')
+    return withWarning(
+      tooSmall(topic) ?? byTrimming(topic, largest),
+      'They are dead letters, whose jobs can then no longer be replayed.',
+    )
   if (configs['lograft.queue'] === 'true') return tooSmall(topic) ?? forQueue(topic, largest)
   const policies = listItems(configs['cleanup.policy'] ?? '')
   if (policies.includes('snapshot')) return forSnapshotted(topic, configs, largest)

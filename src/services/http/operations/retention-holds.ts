@@ -4,6 +4,7 @@ const explanations: Readonly<Record<string, string>> = {
   'high watermark': 'their segment has records that are not committed yet',
   'open transaction': 'a transaction is open in their segment or before it',
   'unfinished jobs': 'the topic is a queue, and their segment has a job that is not finished',
+  'pending dead letters': 'their segment has a dead letter that is neither replayed nor dismissed',
   clocks:
     "a clock has jumped, or the replicas' clocks disagree; see clock.jumped and clock.skew in the brokers' logs",
   'newer records': 'they share a segment with newer records, because of segment.ms or an earlier retention',

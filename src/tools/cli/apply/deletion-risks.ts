@@ -6,7 +6,7 @@ import type { Client, TopicPartition } from '../../../../client/client.ts'
 import { asKafkaError, type RetentionForecast } from '../../../../client/internal.ts'
 import { retentionLimits } from '../../../base/cleanup-policy.ts'
 import { listItems } from '../../../config/values.ts'
-import { queueConfig } from '../../../protocol/queues.ts'
+import { keepPendingConfig, queueConfig } from '../../../protocol/queues.ts'
 import { snapshotsTopicOf } from '../../../protocol/snapshot-format.ts'
 import {
   shortensRetention,
@@ -113,11 +113,17 @@ function mayKeepLess({ name, from, to }: Edit): boolean {
   return keepsLess !== undefined && (from === undefined || to === undefined || keepsLess(from, to))
 }
 
+function keepsDeadLetters({ [keepPendingConfig]: keep = 'auto', ...configs }: TopicConfigs): boolean {
+  return (keep === 'auto' ? configs['errors.deadletterqueue.group.enable'] : keep) === 'true'
+}
+
 /** These need a confirmation even if nothing is due for deletion yet. */
 function kindRisks(present: TopicConfigs, proposed: TopicConfigs): string[] {
   const risks: string[] = []
   if (isQueue(present) && !isQueue(proposed))
     risks.push(`without ${queueConfig}, retention also deletes unfinished jobs`)
+  if (keepsDeadLetters(present) && !keepsDeadLetters(proposed))
+    risks.push('retention also deletes dead letters that are neither replayed nor dismissed')
   if (hasPolicy(present, 'snapshot') && !hasPolicy(proposed, 'snapshot'))
     risks.push('without the policy snapshot, records that no snapshot covers are no longer protected')
   return risks
