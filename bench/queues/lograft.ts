@@ -41,6 +41,7 @@ async function createQueue(
           groupId: topic,
           topics: [topic],
           from: 'beginning',
+          discardFailed: true,
           concurrency,
           onAcknowledgement({ record, outcome, cause, error }) {
             if (error === null && outcome === 'accepted') listener.confirmed(jobIn(record))

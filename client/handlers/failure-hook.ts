@@ -12,9 +12,9 @@ export interface FailedDelivery {
   /** The `FailureDescription` that describes `error`. */
   readonly failure: FailureDescription
   /**
-   * What the consumer does next: 'retry', 'deadLetter' or 'discard'. Only a share consumer without `deadLetter` discards
-   * a record, when it is rejected or has failed its last attempt. The broker then writes a dead letter if the group has a
-   * dead-letter topic, as every declared queue has.
+   * What the consumer does next: 'retry', 'deadLetter' or 'discard'. 'discard' means that a share consumer without
+   * `deadLetter` leaves a finally failed record to the broker. That writes a dead letter if the group has a dead-letter
+   * topic, as every declared queue has.
    */
   readonly action: 'retry' | 'deadLetter' | 'discard'
 }

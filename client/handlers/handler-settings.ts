@@ -10,10 +10,10 @@ import type { FailureHook } from './failure-hook.ts'
  * A dead letter has the original key, value and headers, and the headers `__dlq.errors.topic`, `.partition`, `.offset`,
  * `.group`, `.delivery.count` and `.message`, which is the `reason` of the `FailureDescription`. `.class`, `.code` and `.stack`
  * follow unless they make it too large. It is compressed with gzip. If it still exceeds the topic's
- * `max.message.bytes`, the consumer logs a warning and writes only the key, an empty value and these headers, with
- * `__dlq.errors.truncated=true`.
+ * `max.message.bytes`, the record stays unfinished until that limit is raised.
  */
 export interface DeadLetterOptions {
+  /** The consumer creates it if it is missing. On lograft, its records do not expire until they are replayed or dismissed. */
   readonly topic: string
   /**
    * The delivery after which a record that still fails goes to `topic`, by default 5. In a share group it
@@ -36,8 +36,8 @@ export interface HandlerOptions {
    */
   readonly retryDelayMs?: number | ((deliveryCount: number) => number)
   /**
-   * The topic for records that are rejected or keep failing. Without this option, a share group discards such a record
-   * unless the group has a dead-letter topic of its own, and a consumer retries it without limit. The client's user
+   * The topic for records that are rejected or keep failing. Without this option, a consumer retries such a record
+   * without limit, and a share consumer needs the group's own dead-letter topic or `discardFailed`. The client's user
    * needs Write on the topic, and for a share group without leases also DescribeConfigs on the group. If a dead letter cannot be
    * written, the consumer logs why and keeps trying. The record stays unfinished meanwhile, and in a share group it
    * counts towards `concurrency`.

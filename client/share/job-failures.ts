@@ -14,6 +14,9 @@ export interface FailureRules {
   readonly deadLetters: ShareDeadLetters | null
 }
 
+/** How long a failed job waits while its group has no dead-letter topic. */
+const keptMs = 10_000
+
 export class JobFailures {
   readonly #cluster: Cluster
   readonly #settings: ShareSettings
@@ -54,6 +57,18 @@ export class JobFailures {
     const { deadLetters } = this.#rules
     const failure = this.#report(lock, cause, deadLetters === null ? 'discard' : 'deadLetter')
     return deadLetters === null || (await deadLetters.write(lock, failure))
+  }
+
+  /** Reports a final failure that has nowhere to go, and returns the time until the job is tried again. */
+  keep(lock: RecordLock, cause: unknown): number {
+    const { groupId } = this.#settings
+    this.#report(lock, cause, 'retry')
+    this.#cluster.delays.warn(
+      { groupId },
+      `share consumer: group ${groupId} has no dead-letter topic, so its failed jobs are tried again until it gets one; ` +
+        'declare the queue with createQueue',
+    )
+    return keptMs
   }
 
   #report(lock: RecordLock, error: unknown, action: FailedDelivery['action']): FailureDescription {

@@ -6,7 +6,8 @@
  *     waiting ───► (preparing) ─┐                        ┌─► acknowledged
  *                               ├─► decoding ─► running ─┼─► failed ─► (backingOff) ─► acknowledged
  *     isolating ─► announcing ──┘                        ├─► rejecting ─► acknowledged
- *                                                        ├─► timedOut ─► failed or rejecting
+ *                                                        ├─► keeping ─► acknowledged
+ *                                                        ├─► timedOut ─► failed, rejecting or keeping
  *                                                        ├─► awaitingSerde ─► decoding
  *                                                        └─► (postponed) ─► waiting
  *
@@ -42,6 +43,8 @@ export type JobState =
   | { readonly name: 'failed'; readonly cause: unknown }
   /** The job has failed for good. The worker calls `onFailure`, and writes the dead letter if it has that option. */
   | { readonly name: 'rejecting'; readonly cause: unknown }
+  /** The job has failed for good, but would be lost. The worker calls `onFailure`, and postpones it instead. */
+  | { readonly name: 'keeping'; readonly cause: unknown }
   /** The job keeps its lock, but no handler, during its retry delay or postponement. */
   | { readonly name: 'backingOff' | 'postponed'; readonly cause: unknown; readonly forMs: number }
   /** The job will not start because of a shutdown. The worker reads whether a release would start the group's backoff. */
@@ -91,6 +94,8 @@ export interface WorkerFacts {
   /** Whether a job of the process runs alone, or waits to. */
   readonly hasIsolatedJob: boolean
   readonly handlerTimeoutMs: number
+  /** Whether a failed job may end only in the group's dead-letter topic. */
+  readonly needsDeadLetters: boolean
   readonly deadLetters: Pick<ShareDeadLetters, 'topic' | 'attemptsMaxOf'> | null
 }
 
@@ -106,9 +111,11 @@ export function firstState(job: Job, worker: WorkerFacts): JobState {
   if (lease !== null && causesCrashes(lease))
     return rejectedUnrun(
       `${lease.crashes} workers have crashed or stalled with this record, the last one while it ran alone`,
+      job,
+      worker,
     )
   if (failures >= (worker.deadLetters?.attemptsMaxOf(job) ?? Infinity))
-    return rejectedUnrun(policyOf(job).describeExhaustion(failures))
+    return rejectedUnrun(policyOf(job).describeExhaustion(failures), job, worker)
   if (lease !== null && mustRunAlone(lease))
     return worker.hasIsolatedJob ? givenBack() : { name: 'isolating' }
   return { name: 'waiting', forMs: waitingMsMax }
@@ -149,6 +156,10 @@ export function nextState(state: JobState, event: JobEvent, job: Job, worker: Wo
       return type === 'threw' ? afterFailure(event.cause, job, worker) : null
     case 'failed':
       return type === 'delayChosen' ? policy.retry(state.cause, event.delayMs, mayKeep(job, worker)) : null
+    case 'keeping':
+      return type === 'delayChosen'
+        ? released(state.cause, { kind: 'postponed', delayMs: event.delayMs })
+        : null
     case 'rejecting':
       if (type === 'rejected') {
         const report: Report = { kind: 'failed', copyTopic: worker.deadLetters?.topic ?? null }
@@ -204,17 +215,23 @@ function isCancellation(cause: unknown): boolean {
 }
 
 /** Without the option `deadLetter`, the broker ends a job that has failed its last attempt. */
-function afterFailure(cause: unknown, job: Job, { deadLetters }: WorkerFacts): JobState {
-  const isFinal = isRejection(cause) || (job.isLastAttempt && deadLetters !== null)
+function afterFailure(cause: unknown, job: Job, worker: WorkerFacts): JobState {
+  if (wouldBeLost(job, worker) && (isRejection(cause) || job.isLastAttempt)) return { name: 'keeping', cause }
+  const isFinal = isRejection(cause) || (job.isLastAttempt && worker.deadLetters !== null)
   return { name: isFinal ? 'rejecting' : 'failed', cause }
+}
+
+/** A worker may start before its queue is declared, and a group may lose its dead-letter topic later. */
+function wouldBeLost({ lease }: Job, { needsDeadLetters }: WorkerFacts): boolean {
+  return needsDeadLetters && lease?.discardsFailed === true
 }
 
 function mayKeep({ loss }: Job, { isClosing }: WorkerFacts): boolean {
   return loss === null && !isClosing
 }
 
-function rejectedUnrun(why: string): JobState {
-  return { name: 'rejecting', cause: new RejectRecord(why) }
+function rejectedUnrun(why: string, job: Job, worker: WorkerFacts): JobState {
+  return { name: wouldBeLost(job, worker) ? 'keeping' : 'rejecting', cause: new RejectRecord(why) }
 }
 
 function released(cause?: unknown, report?: Report): JobState {

@@ -79,6 +79,8 @@ keepNames({ LockLost })
 
 /** What the broker says about a record whose lock is a lease. */
 export interface Lease extends LeaseTerms {
+  /** Whether the group has no dead-letter topic. */
+  readonly discardsFailed: boolean
   /** The earlier deliveries that have ended without an acknowledgement. They are part of `deliveryCount`. */
   readonly crashes: number
   /** Whether the record was the only one running in its worker process when that process last crashed. */

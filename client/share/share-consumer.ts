@@ -2,7 +2,7 @@
  * Works on the records of a share group as a queue of jobs: each record goes to one handler of one member at a time,
  * in any order, until it is accepted, rejected, or has reached the group's delivery limit.
  *
- *     const worker = client.shareConsumer({ groupId: 'mailers', topics: ['mails'], concurrency: 10 })
+ *     const worker = client.shareConsumer({ groupId: 'mails', topics: ['mails'], concurrency: 10 })
  *     await worker.run(async (record, { signal }) => send(record.value, { signal }))
  *
  * @source KIP-932
@@ -21,13 +21,19 @@ import type { CreateProducer } from '../handlers/dead-letters.ts'
 import { alreadyRunning, type Decoder, type Invoker, invokerOf, refuseOptions } from '../handlers/handler.ts'
 import { drainTimeOf } from '../handlers/handler-settings.ts'
 import type { Instruments } from '../telemetry/instruments.ts'
+import { checkDeadLetters } from './dead-letter-check.ts'
 import { GroupConfigCache } from './group-configs.ts'
 import { isPostponement } from './postpone-record.ts'
 import type { CallableJobHandler, JobContext, JobHandler, RecordLock, ShareRecord } from './record-lock.ts'
 import { ShareDeadLetters } from './share-dead-letters.ts'
 import { ShareFetcher } from './share-fetcher.ts'
 import { ShareMember } from './share-member.ts'
-import { type ShareConsumerOptions, type ShareSettings, shareSettingsOf } from './share-settings.ts'
+import {
+  needsDeadLetters,
+  type ShareConsumerOptions,
+  type ShareSettings,
+  shareSettingsOf,
+} from './share-settings.ts'
 import { setOffsetReset } from './start-position.ts'
 import { Workers } from './workers.ts'
 
@@ -91,7 +97,8 @@ export class ShareConsumer {
   /**
    * Joins the group and calls the handler for each record. Resolves when the consumer is closed. Once it has joined, an
    * outage of brokers only delays it.
-   * @throws KafkaError when the consumer cannot continue, for example without authorization. It is closed then.
+   * @throws KafkaError when the consumer cannot continue, for example without authorization, or with INVALID_CONFIG if
+   * failed jobs would be lost (see `discardFailed`). It is closed then.
    */
   async run<Side extends never>(
     handler: CallableJobHandler<ShareRecord, Side>,
@@ -143,6 +150,7 @@ export class ShareConsumer {
   async #start(invoke: Invoker<JobContext>): Promise<void> {
     const cluster = this.#cluster
     const { groupId, topics, deadLetter } = this.#settings
+    await checkDeadLetters(cluster, this.#settings)
     await setOffsetReset(cluster, this.#settings)
     const { errors } = await cluster.retry(`topics of group ${groupId}`, () =>
       cluster.metadata.refresh(topics),
@@ -238,7 +246,9 @@ export class ShareConsumer {
       }
     } else if (error !== null || (outcome !== 'accepted' && !isPostponement(cause))) {
       const what = `offset ${offset} of ${partitionName(record)} (delivery ${deliveryCount})`
-      const isExhausted = outcome === 'released' && failure !== null && lease !== null && isLastAttempt
+      const isKept = lease?.discardsFailed === true && needsDeadLetters(this.#settings)
+      const isExhausted =
+        outcome === 'released' && failure !== null && lease !== null && isLastAttempt && !isKept
       const fate = isExhausted ? 'has failed its last attempt' : `was ${outcome}`
       const why =
         error === null

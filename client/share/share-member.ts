@@ -15,7 +15,7 @@ import {
   type PartitionId,
 } from '../consumer/member-session.ts'
 import { type NamedPartition, nameTopics } from '../consumer/topic-names.ts'
-import type { ShareSettings } from './share-settings.ts'
+import { needsDeadLetters, type ShareSettings } from './share-settings.ts'
 import { offsetResetOf } from './start-position.ts'
 
 /** A coordinator assigns partitions only after it has initialized them, which usually takes a moment. */
@@ -26,6 +26,7 @@ export class ShareMember implements HeartbeatSender {
   readonly #settings: ShareSettings
   readonly #purpose: ConnectionPurpose
   readonly #session: MemberSession
+  #hasJoined = false
 
   constructor(cluster: Cluster, settings: ShareSettings, purpose: ConnectionPurpose) {
     this.#cluster = cluster
@@ -45,6 +46,7 @@ export class ShareMember implements HeartbeatSender {
     let pauseMs = firstHeartbeatMs
     while (!this.#session.isClosed) {
       const outcome = await this.#session.heartbeat()
+      this.#hasJoined ||= outcome.type === 'confirmed'
       const assignment =
         outcome.type === 'confirmed' ? outcome.assignment : outcome.type === 'fenced' ? [] : null
       if (assignment !== null) [target, named] = [assignment, null]
@@ -69,9 +71,15 @@ export class ShareMember implements HeartbeatSender {
     isFull: boolean,
   ): Promise<HeartbeatResponse> {
     const { groupId, topics } = this.#settings
-    const offsetReset = member.memberEpoch === memberEpochs.join ? offsetResetOf(this.#settings) : ''
+    const offsetReset = offsetResetOf(this.#settings)
+    const wishes = member.memberEpoch === memberEpochs.join && {
+      offsetReset,
+      prefersEarliest: offsetReset === '',
+      // A worker that has started keeps its failed jobs, and so need not end when it rejoins.
+      needsDeadLetters: !this.#hasJoined && needsDeadLetters(this.#settings),
+    }
     const subscribedTopicNames = isFull ? topics : null
-    const request = { groupId, ...member, subscribedTopicNames, offsetReset, wantsEveryPartition: true }
+    const request = { groupId, ...member, subscribedTopicNames, ...wishes, wantsEveryPartition: true }
     return this.#cluster.requestCoordinator(groupId, ShareGroupHeartbeat, request, { purpose: this.#purpose })
   }
 }

@@ -172,6 +172,7 @@ export class ShareSession {
       shareAcquireMode: shareAcquireMode.recordLimit,
       isRenewAck: false,
       wantsLeases: true,
+      prefersCommitted: true,
       topics: acknowledgedTopics([
         ...acknowledged,
         ...added.map(([, partition]) => ({ partition, items: [] })),
@@ -208,7 +209,8 @@ export class ShareSession {
     }
     const request = {
       ...this.#identity(this.#epoch),
-      ...{ maxWaitMs: 0, minBytes: 0, maxBytes: 0, maxRecords: 0, batchSize: 0, wantsLeases: true },
+      ...{ maxWaitMs: 0, minBytes: 0, maxBytes: 0, maxRecords: 0, batchSize: 0 },
+      ...{ wantsLeases: true, prefersCommitted: true },
       topics: [...groupBy(partitions, ({ topicId }) => topicId)].map(([topicId, ofTopic]) => ({
         topicId,
         partitions: ofTopic.map((one) => ({
@@ -412,10 +414,10 @@ export class ShareSession {
       )
     }
     const now = cluster.clock.monotonic()
-    const { acquisitionLockTimeoutMs: durationMs, leaseTerms } = response
+    const { acquisitionLockTimeoutMs: durationMs, leaseTerms, discardsFailed } = response
     const ranges = row.acquiredRecords.map(({ lastOffset, crashes, hasCrashedAlone }) => ({
       lastOffset,
-      lease: leaseTerms && { ...leaseTerms, crashes, hasCrashedAlone },
+      lease: leaseTerms && { ...leaseTerms, discardsFailed, crashes, hasCrashedAlone },
     }))
     const leaseOf = (offset: number): Lease | null =>
       ranges[partitionPoint(ranges.length, (at) => (ranges[at]?.lastOffset ?? Infinity) < offset)]?.lease ??

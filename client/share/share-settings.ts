@@ -19,11 +19,15 @@ export interface ShareConsumerOptions extends HandlerOptions {
   readonly topics: readonly string[]
   /**
    * Whether the group also gets the records that were sent before it first subscribed. Without it, the group config
-   * share.auto.offset.reset applies, by default the end. A declared queue starts at the beginning, and by default so
-   * does an automatically created topic with the group's name. The consumer sets that config if it may. Only Kafka and
-   * feature levels below 6 need that, unless the config has this value already.
+   * share.auto.offset.reset applies. Where that is not set, the group starts at the beginning on lograft, and at the end
+   * on Apache Kafka. With this option, the consumer sets that config if it may, which only Kafka needs.
    */
   readonly from?: 'beginning' | 'end'
+  /**
+   * Accepts that a record is lost when it is rejected or fails its last attempt in a group without a dead-letter topic.
+   * Without this option or `deadLetter`, `run` refuses such a group.
+   */
+  readonly discardFailed?: boolean
   /**
    * The most records that wait for a handler. A consumer acquires one record for each free handler and, when handlers
    * take less than 50 ms, as many more as they finish in that time. It releases those that no handler has started after
@@ -59,6 +63,7 @@ export type ShareSettings = Required<Omit<ShareConsumerOptions, Optional>> &
 
 const defaults = {
   ...handlerDefaults,
+  discardFailed: false,
   prefetchMax: 200,
   fetchWaitMs: 500,
   fetchBytesMax: 16 * 1024 * 1024,
@@ -80,6 +85,11 @@ const ranges = {
   fetchBytesMax: [1, 2 ** 31 - 1],
 } as const
 
+/** Whether failed records depend on the group's own dead-letter topic. */
+export function needsDeadLetters({ deadLetter, discardFailed }: ShareSettings): boolean {
+  return deadLetter === undefined && !discardFailed
+}
+
 /** @throws InvalidArgument naming the setting */
 export function shareSettingsOf(options: ShareConsumerOptions): ShareSettings {
   const names = ['groupId', 'topics', ...Object.keys(defaults), ...optional]
@@ -98,6 +108,8 @@ export function shareSettingsOf(options: ShareConsumerOptions): ShareSettings {
   for (const topic of topics) checkTopic(topic)
   if (from !== undefined && from !== 'beginning' && from !== 'end')
     throw invalid('from', "'beginning' or 'end'", from)
+  if (options.discardFailed === true && options.deadLetter !== undefined)
+    throw new InvalidArgument('discardFailed and deadLetter exclude each other')
   if (onAcknowledgement !== undefined && typeof onAcknowledgement !== 'function')
     throw invalid('onAcknowledgement', 'a function', onAcknowledgement)
   if (options.closeTimeoutMs !== undefined) {

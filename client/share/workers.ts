@@ -16,7 +16,7 @@ import { firstState, type JobEvent, type JobState, nextState, type WorkerFacts }
 import { JobTable, type StateName } from './job-table.ts'
 import { Prefetch } from './prefetch.ts'
 import type { JobContext, RecordLock } from './record-lock.ts'
-import type { ShareSettings } from './share-settings.ts'
+import { needsDeadLetters, type ShareSettings } from './share-settings.ts'
 
 export interface WorkersListener {
   /** `demand` may have grown. */
@@ -30,7 +30,7 @@ const delayedMax = 1_000
 /** The states in which the application's code runs, or will without waiting for other jobs. */
 const handling: readonly StateName[] = ['announcing', 'preparing', 'decoding', 'running', 'awaitingSerde']
 /** The states that count against `concurrency`, and that a shutdown waits for. */
-const active: readonly StateName[] = [...handling, 'failed', 'rejecting']
+const active: readonly StateName[] = [...handling, 'failed', 'rejecting', 'keeping']
 
 export class Workers implements IsolationMember {
   readonly #cluster: Cluster
@@ -88,6 +88,7 @@ export class Workers implements IsolationMember {
       isAborted: this.#settings.signal?.aborted === true || this.#cluster.settings.signal?.aborted === true,
       hasIsolatedJob: this.#isolation.isActive,
       handlerTimeoutMs: this.#settings.handlerTimeoutMs,
+      needsDeadLetters: needsDeadLetters(this.#settings),
       deadLetters: this.#rules.deadLetters,
     }
   }
@@ -181,6 +182,9 @@ export class Workers implements IsolationMember {
         return this.#failures
           .reject(lock, state.cause)
           .then((isDone) => ({ type: isDone ? 'rejected' : 'rejectionFailed' }))
+      case 'keeping':
+        lock.isDelivered = true
+        return Promise.resolve({ type: 'delayChosen', delayMs: this.#failures.keep(lock, state.cause) })
       case 'acknowledged':
         lock.acknowledge(state.outcome, state.cause, state.report)
         return null

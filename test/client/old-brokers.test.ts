@@ -103,7 +103,8 @@ for (const [release, versions] of Object.entries(releases)) {
           client.producer().append({ topic, partition: 0, expectedOffset: 0, records: [{ value: 'x' }] }),
         listTransactions: () => admin.listTransactions(),
         describeClientQuotas: () => admin.describeClientQuotas(),
-        shareConsumer: () => client.shareConsumer({ groupId: 'queue', topics: [topic] }).run(() => {}),
+        shareConsumer: () =>
+          client.shareConsumer({ groupId: 'queue', discardFailed: true, topics: [topic] }).run(() => {}),
       }
       for (const [name, call] of Object.entries(newer))
         t.match(await failure(call()), { code: 'UNSUPPORTED_VERSION', retriable: false }, name)

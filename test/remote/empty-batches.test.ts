@@ -36,7 +36,12 @@ t.test('a share fetch waits for the object that follows one without records', (t
     await cluster.until(() => tier.leader.localStart === 101)
     tier.setFaults({ latencyMs: 50 })
     await cluster.withClient(async (client) => {
-      const worker = client.shareConsumer({ groupId: 'workers', topics: ['orders'], from: 'beginning' })
+      const worker = client.shareConsumer({
+        groupId: 'workers',
+        discardFailed: true,
+        topics: ['orders'],
+        from: 'beginning',
+      })
       const received: number[] = []
       const running = worker.run(({ offset }) => void received.push(offset))
       await cluster.until(() => received.length > 0)

@@ -74,7 +74,12 @@ async function shareConsume(cluster: SimulatedCluster, count: number, isolation 
       .admin()
       .alterConfigs({ type: 'group', name: 'workers' }, { 'share.isolation.level': isolation })
     const received: string[] = []
-    const worker = client.shareConsumer({ groupId: 'workers', topics: ['orders'], from: 'beginning' })
+    const worker = client.shareConsumer({
+      groupId: 'workers',
+      discardFailed: true,
+      topics: ['orders'],
+      from: 'beginning',
+    })
     const running = worker.run(({ offset, value }) => void received.push(`${offset} ${value}`))
     await cluster.until(() => received.length >= count)
     await cluster.pass(1000)
@@ -350,7 +355,12 @@ t.test('local jobs pass a due job that waits for the object store', (t) =>
       cluster.withClient(async (client) => {
         const handled: string[] = []
         const producer = client.producer()
-        const worker = client.shareConsumer({ groupId: 'workers', topics: ['orders'], from: 'beginning' })
+        const worker = client.shareConsumer({
+          groupId: 'workers',
+          discardFailed: true,
+          topics: ['orders'],
+          from: 'beginning',
+        })
         void worker.run(({ value }) => void handled.push(String(value)))
         await cluster.pass(3000)
         await producer.send({ topic: 'orders', value: 'delayed', delayMs: 20_000 })

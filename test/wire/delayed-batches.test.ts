@@ -59,6 +59,11 @@ t.test('librdkafka does not retry a malformed time', { skip: missing('kcat') }, 
 
 t.test('a share group gets none of them', async (t) => {
   await client.producer().send({ topic, key: 'ready', value: '' })
-  const worker = client.shareConsumer({ groupId: 'workers', topics: [topic], from: 'beginning' })
+  const worker = client.shareConsumer({
+    groupId: 'workers',
+    discardFailed: true,
+    topics: [topic],
+    from: 'beginning',
+  })
   t.equal(await new Promise((resolve) => void worker.run(({ key }) => resolve(String(key)))), 'ready')
 })

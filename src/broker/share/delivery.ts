@@ -13,7 +13,7 @@ import { TaskScope } from '../../io/task-scope.ts'
 import { withTimeout } from '../../io/waiting.ts'
 import type { Random } from '../../io/world.ts'
 import type { InclusiveRange, SharePartitionId } from '../../machines/share-state/state.ts'
-import type { Partition, PartitionWatcher } from '../partitions/partition.ts'
+import type { IsolationLevel, Partition, PartitionWatcher } from '../partitions/partition.ts'
 import { isQueueOf } from '../partitions/queue-limit.ts'
 import type { Acknowledgement } from './acknowledgements.ts'
 import type { Acquisition } from './acquisition.ts'
@@ -33,6 +33,11 @@ export type SessionEnd = 'closed' | 'disconnected'
 interface ClaimingSession {
   readonly memberId: string
   readonly isClosed: boolean
+}
+
+/** The member for which records are read. */
+export interface Reader {
+  readonly prefersCommitted: boolean
 }
 
 export interface DeliveryHost extends LoaderHost {
@@ -64,6 +69,7 @@ export class Delivery implements PartitionWatcher, WrittenState {
   readonly groupId: string
   readonly partition: Partition
   readonly #host: DeliveryHost
+  readonly #opener: Reader | null
   readonly #scope: TaskScope
   readonly #leaderEpoch: number
   readonly #loader: StateLoader
@@ -83,8 +89,9 @@ export class Delivery implements PartitionWatcher, WrittenState {
   #sessions = 0
   #claimant: object | null = null
 
-  constructor(host: DeliveryHost, groupId: string, partition: Partition) {
+  constructor(host: DeliveryHost, groupId: string, partition: Partition, opener: Reader | null) {
     this.#host = host
+    this.#opener = opener && { prefersCommitted: opener.prefersCommitted }
     this.groupId = groupId
     this.partition = partition
     this.#leaderEpoch = partition.replica.epoch
@@ -114,6 +121,10 @@ export class Delivery implements PartitionWatcher, WrittenState {
 
   get config(): ShareConfig {
     return this.#host.configOf(this.groupId)
+  }
+
+  get startIsolation(): IsolationLevel {
+    return this.#isolationOf(this.#opener)
   }
 
   /** Why the state cannot be loaded, if that is more than a delay. */
@@ -165,8 +176,8 @@ export class Delivery implements PartitionWatcher, WrittenState {
   }
 
   /** Tries to take the exclusive right to `acquire`. After success, `claimant` has to `unclaim` soon. */
-  claim(claimant: object, attachedAt: number): boolean {
-    if (this.#claimant === null && this.#writer.isCommitted(attachedAt) && this.#hasAvailable())
+  claim(claimant: object, attachedAt: number, reader: Reader): boolean {
+    if (this.#claimant === null && this.#writer.isCommitted(attachedAt) && this.#hasAvailable(reader))
       this.#claimant = claimant
     return this.#claimant === claimant
   }
@@ -178,14 +189,14 @@ export class Delivery implements PartitionWatcher, WrittenState {
   }
 
   /** About how many bytes follow the first available record. */
-  availableBytes(): number {
-    return this.partition.bytesFrom(this.#nextOffset(), this.config.isolationLevel)
+  availableBytes(reader: Reader): number {
+    return this.partition.bytesFrom(this.#nextOffset(), this.#isolationOf(reader))
   }
 
   /** Reads and locks records. The caller holds the claim, and releases the buffers. @throws Refused, Faulted */
-  async acquire(acquisition: Acquisition, budget: ReadBudget): Promise<AcquiredRecords> {
+  async acquire(acquisition: Acquisition, budget: ReadBudget, reader: Reader): Promise<AcquiredRecords> {
     const share = this.#loaded()
-    const acquired = await this.#reader.acquire(share, acquisition, this.config.isolationLevel, budget)
+    const acquired = await this.#reader.acquire(share, acquisition, this.#isolationOf(reader), budget)
     if (this.isClosed) return acquired
     this.#host.counters.acquiredRecords += acquisition.count
     if (acquisition.count > 0) this.#expiryAlarm.setBy(acquisition.options.deadlineMs)
@@ -388,11 +399,17 @@ export class Delivery implements PartitionWatcher, WrittenState {
     throw noLocks()
   }
 
-  #hasAvailable(): boolean {
+  /** Without a reader, it is the group's level, at which a member sees the most. */
+  #isolationOf(reader: Reader | null): IsolationLevel {
+    const { isolationLevel, hasIsolationLevel } = this.config
+    return reader?.prefersCommitted === true && !hasIsolationLevel ? 'read_committed' : isolationLevel
+  }
+
+  #hasAvailable(reader: Reader | null): boolean {
     const { partition } = this
     if (this.#share === null || this.isClosed || !partition.isReady) return false
-    const { maxRecordLocks, isolationLevel } = this.config
-    return this.#reader.nextReadable(this.#share, this.#nextOffset(), maxRecordLocks, isolationLevel) !== null
+    const [{ maxRecordLocks }, isolation] = [this.config, this.#isolationOf(reader)]
+    return this.#reader.nextReadable(this.#share, this.#nextOffset(), maxRecordLocks, isolation) !== null
   }
 
   /** The first offset that a fetch can acquire. Waiting records become available here, when a fetch asks for them. */
@@ -413,7 +430,7 @@ export class Delivery implements PartitionWatcher, WrittenState {
   }
 
   #offer(): void {
-    if (this.#watchers.size === 0 || this.#claimant !== null || !this.#hasAvailable()) return
+    if (this.#watchers.size === 0 || this.#claimant !== null || !this.#hasAvailable(null)) return
     for (const watcher of this.#watchers) {
       watcher.partitionChanged()
       if (this.#claimant !== null) return

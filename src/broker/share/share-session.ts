@@ -52,6 +52,8 @@ export class ShareSession implements SessionKey {
   isClosed = false
   /** Whether the member has asked for leases, and the cluster's feature level allows them. */
   hasLeases = false
+  /** Whether the member has asked for read_committed, which applies unless its group sets a level. */
+  prefersCommitted = false
 
   constructor({ groupId, memberId }: SessionKey, connection: string) {
     this.groupId = groupId

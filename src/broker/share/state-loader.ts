@@ -19,6 +19,8 @@ export interface LoadedPartition {
   readonly groupId: string
   readonly partition: Partition
   readonly config: ShareConfig
+  /** The level of the member whose fetch has opened the partition, by which a new group finds the log's end. */
+  readonly startIsolation: IsolationLevel
 }
 
 export interface LoaderHost {
@@ -96,6 +98,7 @@ export class StateLoader {
     await this.#host.store.catchUp()
     const { groupId, partition, config } = target
     const { topic, index } = partition
+    const isolationLevel = target.startIsolation
     const start = await this.#host.store.startOf({ groupId, topic: topic.name, topicId: topic.id, index })
     const chosen = chosenResetOf(groupId, config, topic, start)
     const reset = chosen ?? defaultResetOf(groupId, topic)
@@ -103,17 +106,20 @@ export class StateLoader {
     if (chosen === null && reset === 'earliest' && subscribedEnd > partition.start)
       this.#host.startAssumed(target)
     // For read_committed, the end is the last stable offset, because a transaction that was open may still commit.
-    const offsets = [reset === 'earliest' ? partition.start : ends[config.isolationLevel]]
+    const offsets = [reset === 'earliest' ? partition.start : ends[isolationLevel]]
     let sinceMs = typeof reset === 'number' ? this.#host.clock.now() - reset : Infinity
     if (start !== null && isKnown(start)) {
-      const subscribed = Math.min(subscribedOffsetOf(start, reset, config), intactEndOf(partition, start))
+      const subscribed = Math.min(
+        subscribedOffsetOf(start, reset, { isolationLevel }),
+        intactEndOf(partition, start),
+      )
       offsets.push(Math.max(subscribed, restoredEndBefore(partition, start.timeMs)))
     } else if (start !== null && reset !== 'earliest') {
       // The partition had no leader at the subscription, so only the timestamps tell which records came later.
       sinceMs = Math.min(sinceMs, start.timeMs)
     }
     const found =
-      sinceMs === Infinity ? null : await partition.offsetForTime(Math.max(0, sinceMs), config.isolationLevel)
+      sinceMs === Infinity ? null : await partition.offsetForTime(Math.max(0, sinceMs), isolationLevel)
     return Math.min(...offsets, found?.offset ?? Infinity)
   }
 }

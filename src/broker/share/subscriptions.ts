@@ -2,7 +2,7 @@
 
 import { Refused } from '../../base/errors.ts'
 import { zeroUuid } from '../../base/uuid.ts'
-import type { ShareConfig, ShareOffsetReset } from '../../config/group-settings.ts'
+import { deadLetterConfigOf, type ShareConfig, type ShareOffsetReset } from '../../config/group-settings.ts'
 import { TaskScope } from '../../io/task-scope.ts'
 import { withTimeout } from '../../io/waiting.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
@@ -15,6 +15,7 @@ import {
   unknownOffsets,
 } from '../../machines/groups/modern/start-positions.ts'
 import { startCalls } from '../../protocol/peer/start-calls.ts'
+import { noDeadLetterTopic } from '../../protocol/queues.ts'
 import { topicNameLengthMax } from '../../protocol/topic-name.ts'
 import { askLeaders, type LeaderCaller } from '../cluster/ask-leaders.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
@@ -31,6 +32,7 @@ export interface SubscriptionsOptions extends LeaderCaller {
   readonly controller: Pick<Controller, 'catchUp'>
 }
 
+/** What a joining member asks for in a topic: 'earliest' or 'latest'; '' for nothing. */
 type AskedReset = (topic: string) => string
 
 /** How long a first subscription waits for the controller, and then for leaders, as those of a new topic. */
@@ -74,7 +76,6 @@ export class Subscriptions {
   /**
    * Runs before the heartbeat is executed, so that nobody sees a member whose topics have no start position. Members
    * that joined below feature level 6 get theirs at their next heartbeat.
-   * @param askedReset what a joining member asks for in a topic; '' for nothing
    * @throws Refused
    */
   async beforeHeartbeat(heartbeat: ShareHeartbeatCommand, askedReset: AskedReset): Promise<void> {
@@ -86,6 +87,34 @@ export class Subscriptions {
     if (memberEpoch === joinEpoch) await this.subscribe(groupId, subscription?.topics ?? [], askedReset)
     else if (member !== undefined)
       await this.subscribe(groupId, (subscription ?? member.profile.subscription).topics)
+  }
+
+  /** Returns a test for the topics in which nothing has chosen the group's start: no config, and no earlier member. */
+  async unchosenStarts(groupId: string, topics: readonly string[]): Promise<(topic: string) => boolean> {
+    const isUnchosen = (topic: string): boolean =>
+      this.#options.image.groupConfigs.get(groupId)?.has('share.auto.offset.reset') !== true &&
+      !this.#groupOf(groupId)?.startPositions.get(topic)?.offsetReset
+    // The config may have been set through a different broker a moment ago.
+    if (topics.some(isUnchosen)) await this.#catchUp()
+    return isUnchosen
+  }
+
+  /**
+   * Refuses a worker whose failed jobs are known to be discarded. The worker of a queue may start before `createQueue`,
+   * while the topic is missing or was auto-created by a job.
+   * @throws Refused INVALID_CONFIG
+   */
+  async checkDeadLetters(groupId: string, topics: readonly string[]): Promise<void> {
+    const { image } = this.#options
+    const discards = (): boolean => {
+      const namesake = image.topics.byName(groupId)
+      const mayBecomeQueue =
+        topics.includes(groupId) &&
+        (namesake === undefined || (namesake.isAutoCreated === true && !isQueueOf(namesake, groupId)))
+      return deadLetterConfigOf(image.groupConfigs.get(groupId)) === null && !mayBecomeQueue
+    }
+    if (discards() && (await this.#catchUp()) && discards())
+      throw new Refused('INVALID_CONFIG', noDeadLetterTopic)
   }
 
   /** Stores start positions for those of the topics that have none. @throws Refused */
@@ -126,13 +155,20 @@ export class Subscriptions {
     return this.#options.coordinators.forGroup(groupId).query(({ groups }) => groups.get(groupId)?.modern)
   }
 
-  async #catchUp(): Promise<void> {
+  /** Resolves with whether the image is current. */
+  async #catchUp(): Promise<boolean> {
     const { clock, controller } = this.#options
     try {
-      await withTimeout(clock, controller.catchUp(), waitMsMax, () => {})
+      return await withTimeout(
+        clock,
+        controller.catchUp().then(() => true),
+        waitMsMax,
+        () => false,
+      )
     } catch (error) {
       // Workers must be able to join without a controller.
       if (!(error instanceof Refused)) throw error
+      return false
     }
   }
 
@@ -190,7 +226,7 @@ export function defaultResetOf(groupId: string, topic: Topic): ShareOffsetReset 
 export function subscribedOffsetOf(
   start: LogOffsets,
   offsetReset: ShareOffsetReset,
-  { isolationLevel }: ShareConfig,
+  { isolationLevel }: Pick<ShareConfig, 'isolationLevel'>,
 ): number {
   if (offsetReset === 'earliest') return start.logStart
   return isolationLevel === 'read_committed' ? start.lastStableOffset : start.highWatermark

@@ -46,9 +46,16 @@ export const shareGroupHeartbeatHandler = handler(
         ...identityOf(context),
         canDefer: false,
       } as const
+      const joined = memberEpoch === joinEpoch ? (topics ?? []) : null
+      if (joined !== null && request.needsDeadLetters) await subscriptions.checkDeadLetters(groupId, joined)
+      const isUnchosen =
+        joined !== null && request.prefersEarliest
+          ? await subscriptions.unchosenStarts(groupId, joined)
+          : null
+      const resetOf = (topic: string) => offsetReset || (isUnchosen?.(topic) === true ? 'earliest' : '')
       // The choice can make the group skip records, so it takes the rights of a reset. The member's fetch is denied anyway.
       await subscriptions.beforeHeartbeat(command, (topic) =>
-        context.permissions?.has(onTopic('Read', topic)) === false ? '' : offsetReset,
+        context.permissions?.has(onTopic('Read', topic)) === false ? '' : resetOf(topic),
       )
       return command
     }),

@@ -111,7 +111,8 @@ export class ShareFetchPlan {
       try {
         const partition = ledPartition(entry, this.#context)
         const delivery =
-          entry.delivery ?? entry.attach(this.#context.broker.shareGroups.open(groupId, partition))
+          entry.delivery ??
+          entry.attach(this.#context.broker.shareGroups.open(groupId, partition, this.#session))
         void delivery.checkOwnership()
         sources.push({ entry, partition: delivery })
       } catch (error) {
@@ -132,13 +133,14 @@ export class ShareFetchPlan {
     const minBytes = Math.min(this.#limits.minBytes, this.#limits.maxBytes)
     return (
       minBytes <= 1 ||
-      this.#sources.reduce((sum, { partition }) => sum + partition.availableBytes(), 0) >= minBytes
+      this.#sources.reduce((sum, { partition }) => sum + partition.availableBytes(this.#session), 0) >=
+        minBytes
     )
   }
 
   #isDue({ entry, partition }: Source): boolean {
     if (partition.isClosed || this.#session.isClosed) return true
-    return this.#hasMinBytes() && partition.claim(this, entry.attachedAt)
+    return this.#hasMinBytes() && partition.claim(this, entry.attachedAt, this.#session)
   }
 
   async #wait(maxWaitMs: number) {
@@ -178,7 +180,7 @@ export class ShareFetchPlan {
     for (const source of this.#sources) {
       const { entry, partition } = source
       const hasCapacity = left.records > 0 && (left.bytes > 0 || acquired.length === 0)
-      if (hasCapacity && !this.#session.isClosed && partition.claim(this, entry.attachedAt)) {
+      if (hasCapacity && !this.#session.isClosed && partition.claim(this, entry.attachedAt, this.#session)) {
         const one = await this.#acquireFrom(source, left, acquired.length === 0)
         if (one !== null) acquired.push(one)
         // Skipping records takes time, but uses up none of the request's limits.
@@ -207,12 +209,9 @@ export class ShareFetchPlan {
       maxRecordLocks,
       deliveryCountLimit,
     })
+    const budget = { maxBytes: left.bytes, minOne, reserve }
     try {
-      const { records, bytes } = await partition.acquire(acquisition, {
-        maxBytes: left.bytes,
-        minOne,
-        reserve,
-      })
+      const { records, bytes } = await partition.acquire(acquisition, budget, this.#session)
       transfer(records)
       // The end of the session or of the delivery has not covered what was acquired during the read.
       if (this.#session.isClosed || partition.isClosed) {

@@ -78,7 +78,9 @@ async function shareFetch(request: Request, context: RequestContext): Promise<Re
   }
   for (const result of await confirm()) results.acknowledged(result, result.error)
   if (!isConnected) return noResponse
-  const { recordLockDurationMs, deliveryCountLimit, backoff } = shareGroups.configOf(member.groupId)
+  const { recordLockDurationMs, deliveryCountLimit, backoff, deadLetter } = shareGroups.configOf(
+    member.groupId,
+  )
   const namesake = context.broker.image.topics.byName(member.groupId)
   const isQueue = namesake !== undefined && isQueueOf(namesake, member.groupId)
   const response = results.response(context)
@@ -88,6 +90,7 @@ async function shareFetch(request: Request, context: RequestContext): Promise<Re
     leaseTerms: session.hasLeases
       ? { deliveryLimit: deliveryCountLimit, hasBackoff: backoff !== null, isQueue }
       : null,
+    discardsFailed: session.hasLeases && deadLetter === null,
     otherQueues: session.hasLeases ? otherQueuesOf(response.responses, member.groupId, context) : [],
     ...response,
   }
@@ -117,7 +120,7 @@ async function claimLeases(
     if (entry === undefined)
       throw new Refused('INVALID_REQUEST', 'the request claims a partition that it forgets')
     const delivery =
-      entry.delivery ?? entry.attach(context.broker.shareGroups.open(session.groupId, partition))
+      entry.delivery ?? entry.attach(context.broker.shareGroups.open(session.groupId, partition, session))
     results.claimed(requested, await delivery.claimLeases(session, requested.claimed ?? []))
   } catch (error) {
     if (!(error instanceof Refused)) throw error
@@ -153,6 +156,7 @@ function updateSession(
 ): void {
   if (request.shareSessionEpoch !== shareSessionEpoch.open) session.advance(request.shareSessionEpoch)
   session.hasLeases = request.wantsLeases && isEnabled(broker.image, 'leases')
+  session.prefersCommitted = request.prefersCommitted
   const { size } = session.partitions
   for (const id of added) session.add(id)
   for (const { topicId, partitions } of request.forgottenTopicsData) {

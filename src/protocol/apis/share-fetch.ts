@@ -31,6 +31,8 @@ export const ShareFetch = api({
     topics: acknowledgedTopics,
     forgottenTopicsData: array({ topicId: uuid, partitions: array(int32) }),
     wantsLeases: bool.or(false).tag(leaseTag),
+    /** The member gets only committed records, unless its group sets share.isolation.level. */
+    prefersCommitted: bool.or(false).tag(leaseTag + 1),
   },
   response: {
     throttleTimeMs: int32.or(0),
@@ -70,5 +72,7 @@ export const ShareFetch = api({
     otherQueues: array(string)
       .or([])
       .tag(leaseTag + 1),
+    /** With leases: the group has no dead-letter topic. */
+    discardsFailed: bool.or(false).tag(leaseTag + 2),
   },
 })

@@ -24,6 +24,10 @@ export const ShareGroupHeartbeat = api({
      * in every heartbeat, because a group coordinator that runs lograft 0.6 does not store the field.
      */
     wantsEveryPartition: bool.or(false).tag(10_001),
+    /** lograft's own field in a join: the group starts at the earliest record, unless a start was chosen for it. */
+    prefersEarliest: bool.or(false).tag(10_002),
+    /** lograft's own field in a join: the member is refused with INVALID_CONFIG if the group discards failed records. */
+    needsDeadLetters: bool.or(false).tag(10_003),
   },
   response: heartbeatResponse,
 })

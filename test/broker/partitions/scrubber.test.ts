@@ -129,7 +129,7 @@ t.test('without the scrubber, a share fetch starts the repair, and no job uses u
         await client
           .admin()
           .alterConfigs({ type: 'group', name: topic }, { 'share.auto.offset.reset': 'earliest' })
-        const consumer = client.shareConsumer({ groupId: topic, topics: [topic] })
+        const consumer = client.shareConsumer({ groupId: topic, topics: [topic], discardFailed: true })
         const running = consumer.run(
           ({ value, deliveryCount }) => void jobs.push(`${value} ${deliveryCount}`),
         )

@@ -21,7 +21,7 @@ class Scene {
   ) {}
 
   work() {
-    const worker = this.client.shareConsumer({ groupId: 'jobs', topics: ['jobs'] })
+    const worker = this.client.shareConsumer({ groupId: 'jobs', topics: ['jobs'], discardFailed: true })
     void worker.run(({ value }) => {
       this.handled.push(String(value))
       if (String(value) === 'bad') throw new RejectRecord('bad')
@@ -181,23 +181,18 @@ t.test('unfinished jobs hold back retention, through a failover, until they are 
   }),
 )
 
-for (const [change, apply] of Object.entries({
-  reset: ({ admin }: Scene) => admin.resetOffsets('jobs', { topics: ['jobs'], to: 'beginning' }),
-  deleted: ({ admin }: Scene) => admin.deleteGroups(['jobs']),
-})) {
-  t.test(`finished jobs are kept again as soon as the group is ${change}`, (t) =>
-    run(1, async (scene) => {
-      await scene.admin.createQueue('jobs')
-      await scene.producer.send(job)
-      await scene.finish(1)
-      await scene.cluster.pass(3000)
-      await apply(scene)
-      await scene.admin.alterConfigs(topic, { 'retention.ms': 1 })
-      await scene.cluster.pass(8000)
-      t.equal(await scene.logStart(), 0)
-    }),
-  )
-}
+t.test('finished jobs are kept again as soon as the group is reset', (t) =>
+  run(1, async (scene) => {
+    await scene.admin.createQueue('jobs')
+    await scene.producer.send(job)
+    await scene.finish(1)
+    await scene.cluster.pass(3000)
+    await scene.admin.resetOffsets('jobs', { topics: ['jobs'], to: 'beginning' })
+    await scene.admin.alterConfigs(topic, { 'retention.ms': 1 })
+    await scene.cluster.pass(8000)
+    t.equal(await scene.logStart(), 0)
+  }),
+)
 
 t.test('a full queue refuses producers, also after a restart, until workers have caught up', (t) =>
   run(1, async (scene) => {
@@ -248,9 +243,11 @@ t.test("a different group on a queue's topic gets its job back before retention 
     await producer.send(job)
     await scene.finish(1)
     let deliveries = 0
-    void client.shareConsumer({ groupId: 'audit', topics: ['jobs'], from: 'beginning' }).run(() => {
-      if (++deliveries === 1) throw new PostponeRecord({ delayMs: 60_000 })
-    })
+    void client
+      .shareConsumer({ groupId: 'audit', discardFailed: true, topics: ['jobs'], from: 'beginning' })
+      .run(() => {
+        if (++deliveries === 1) throw new PostponeRecord({ delayMs: 60_000 })
+      })
     await cluster.until(() => deliveries === 2 || scene.deleted > 0)
     t.equal(deliveries, 2)
   }),
@@ -299,11 +296,13 @@ for (const [event, apply] of Object.entries({
       const leader = (await cluster.leaderNamedBy(1, 'jobs')) ?? -1
       const steps = new EventEmitter()
       let starts = 0
-      void client.shareConsumer({ groupId: 'jobs', topics: ['jobs'], concurrency: 2 }).run(() => {
-        starts++
-        steps.emit('started')
-        return once(steps, 'finished')
-      })
+      void client
+        .shareConsumer({ groupId: 'jobs', topics: ['jobs'], concurrency: 2, discardFailed: true })
+        .run(() => {
+          starts++
+          steps.emit('started')
+          return once(steps, 'finished')
+        })
       await cluster.pass(2000)
       await Promise.all([producer.send(job), once(steps, 'started').then(() => apply(scene, leader))])
       await cluster.pass(8000)

@@ -37,7 +37,12 @@ t.test('a worker that was cut off from its group during a reset gets the records
     let deliveries = 0
     const working = cluster.withClient(
       async (client) => {
-        const worker = client.shareConsumer({ groupId: 'workers', topics: ['jobs'], from: 'beginning' })
+        const worker = client.shareConsumer({
+          groupId: 'workers',
+          discardFailed: true,
+          topics: ['jobs'],
+          from: 'beginning',
+        })
         await worker.run(() => {
           if (++deliveries === 2) void worker.close()
         })

@@ -20,7 +20,12 @@ function run(
 
 function work(client: Client, options: Partial<ShareConsumerOptions> = {}) {
   const handled: string[] = []
-  const worker = client.shareConsumer({ groupId: 'workers', topics: ['jobs'], ...options })
+  const worker = client.shareConsumer({
+    groupId: 'workers',
+    discardFailed: true,
+    topics: ['jobs'],
+    ...options,
+  })
   void worker.run(({ value }) => void handled.push(String(value)))
   return { worker, handled }
 }
@@ -29,6 +34,9 @@ async function untilMembers(cluster: SimulatedCluster, client: Client, count: nu
   const describe = () => client.admin().describeGroup('workers')
   await cluster.until(async () => (await describe().catch(() => null))?.members.length === count)
 }
+
+const startAtEnd = (client: Client) =>
+  client.admin().alterConfigs({ type: 'group', name: 'workers' }, { 'share.auto.offset.reset': 'latest' })
 
 /** Joins and leaves the group. */
 async function subscribe(cluster: SimulatedCluster, client: Client): Promise<void> {
@@ -81,6 +89,7 @@ t.test('added partitions and a re-created topic are delivered whole, but not wha
     const admin = client.admin()
     await cluster.createTopic('jobs', 3)
     await cluster.produce('jobs', ['old'])
+    await startAtEnd(client)
     t.strictSame(await drain(cluster, client), [])
     await admin.createPartitions('jobs', 2)
     await cluster.withClient((sender) =>
@@ -113,6 +122,7 @@ t.test('after its offsets are deleted, a group starts at its next subscription',
     await cluster.createTopic('jobs', 1)
     await cluster.produce('jobs', ['a'])
     await client.admin().deleteOffsets('workers', [{ topic: 'jobs', partition: 0 }])
+    await startAtEnd(client)
     t.strictSame(await drain(cluster, client), [])
   }),
 )
@@ -123,6 +133,7 @@ t.test('a partition that has no leader at the subscription starts at the time of
     await cluster.produce('jobs', ['old'])
     await client.admin().resetOffsets('other', { type: 'share', topics: ['jobs'], to: 'end' })
     const leader = (await cluster.leaderNamedBy(1, 'jobs')) ?? -1
+    await startAtEnd(client)
     await cluster.stop(leader)
     await subscribe(cluster, client)
     await cluster.start(leader)
@@ -135,7 +146,9 @@ t.test('workers share the jobs of one partition among three, on three brokers', 
   run(3, async (cluster, client) => {
     await client.admin().createTopics([{ name: 'jobs', partitions: 3 }])
     const counts = [0, 0, 0]
-    const workers = counts.map(() => client.shareConsumer({ groupId: 'workers', topics: ['jobs'] }))
+    const workers = counts.map(() =>
+      client.shareConsumer({ groupId: 'workers', discardFailed: true, topics: ['jobs'] }),
+    )
     for (const [at, worker] of workers.entries()) {
       void worker.run(async () => {
         await cluster.pass(200)
@@ -168,7 +181,12 @@ async function firstJobOf(featureLevelMax: number, configs: Record<string, strin
       await client
         .admin()
         .createAcls((['Read', ...more] as const).map((operation) => ({ ...onGroup, operation })))
-      const worker = client.shareConsumer({ groupId: 'workers', topics: ['jobs'], from: 'beginning' })
+      const worker = client.shareConsumer({
+        groupId: 'workers',
+        discardFailed: true,
+        topics: ['jobs'],
+        from: 'beginning',
+      })
       return await new Promise<string>((resolve) => {
         worker.run(({ value }) => resolve(String(value))).catch((error: KafkaError) => resolve(error.code))
       })
@@ -215,7 +233,12 @@ t.test('a member that may not read a topic cannot make its group skip records', 
     const onTopic = { principal, resourceType: 'Topic', resourceName: 'jobs' } as const
     await admin.alterConfigs({ type: 'group', name: 'workers' }, { 'share.auto.offset.reset': 'earliest' })
     await admin.createAcls([mayOnlyReadGroup, { ...onTopic, operation: 'Describe' }])
-    const intruder = client.shareConsumer({ groupId: 'workers', topics: ['jobs'], from: 'end' })
+    const intruder = client.shareConsumer({
+      groupId: 'workers',
+      discardFailed: true,
+      topics: ['jobs'],
+      from: 'end',
+    })
     await t.rejects(
       intruder.run(() => {}),
       { code: 'TOPIC_AUTHORIZATION_FAILED' },

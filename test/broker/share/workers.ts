@@ -4,7 +4,12 @@ import type { Client } from '../../../client/client.ts'
 /** Accepts the records in the share group 'workers'. */
 export async function workUntil(client: Client, last: string): Promise<string[]> {
   const handled: string[] = []
-  const worker = client.shareConsumer({ groupId: 'workers', topics: ['jobs'], from: 'beginning' })
+  const worker = client.shareConsumer({
+    groupId: 'workers',
+    discardFailed: true,
+    topics: ['jobs'],
+    from: 'beginning',
+  })
   await new Promise<void>((resolve, reject) => {
     const running = worker.run(({ value }) => {
       handled.push(String(value))

@@ -38,6 +38,7 @@ export async function shareGroups(t: Test, context: ContractContext): Promise<vo
       groupId: topic,
       topics: [topic],
       from: 'beginning',
+      discardFailed: options.deadLetter === undefined,
       fetchWaitMs: 100,
       onAcknowledgement: (acknowledgement) => acknowledgements.push(acknowledgement),
       ...options,
@@ -201,7 +202,7 @@ export async function shareGroups(t: Test, context: ContractContext): Promise<vo
     const producer = own.producer()
     const [started, closing] = [gate(), gate()]
     const running = own
-      .shareConsumer({ groupId: topic, topics: [topic], from: 'beginning' })
+      .shareConsumer({ groupId: topic, topics: [topic], from: 'beginning', discardFailed: true })
       .run(async ({ value }) => {
         started.open()
         await closing.opened

@@ -40,7 +40,7 @@ t.test('the retries of a share consumer back off by default as well', async (t) 
   await simulated({}, async ({ client, send, until }) => {
     await send(1)
     const failedAt: number[] = []
-    void client.shareConsumer(group).run(() => {
+    void client.shareConsumer({ ...group, discardFailed: true }).run(() => {
       failedAt.push(Date.now())
       throw new Error('down')
     })

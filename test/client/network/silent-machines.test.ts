@@ -90,7 +90,12 @@ for (const api of [ShareGroupHeartbeat, ShareFetch]) {
     async ({ connect, silenceAt, roundTrip }) => {
       const seen = new Set<string>()
       const silent = silenceAt(api)
-      const worker = connect().shareConsumer({ groupId: 'g', topics: ['orders'], from: 'beginning' })
+      const worker = connect().shareConsumer({
+        groupId: 'g',
+        discardFailed: true,
+        topics: ['orders'],
+        from: 'beginning',
+      })
       void worker.run(({ value }) => void seen.add(`${value}`))
       await silent
       await roundTrip(seen)

@@ -9,12 +9,20 @@ import {
 } from '../../../client/share/job-state.ts'
 import { type Lease, RecordLock } from '../../../client/share/record-lock.ts'
 
-const lease: Lease = { deliveryLimit: 1, hasBackoff: true, isQueue: true, crashes: 0, hasCrashedAlone: false }
+const lease: Lease = {
+  deliveryLimit: 1,
+  hasBackoff: true,
+  isQueue: true,
+  discardsFailed: false,
+  crashes: 0,
+  hasCrashedAlone: false,
+}
 const open: WorkerFacts = {
   isClosing: false,
   isAborted: false,
   hasIsolatedJob: false,
   handlerTimeoutMs: 1,
+  needsDeadLetters: true,
   deadLetters: null,
 }
 const closing = { ...open, isClosing: true }
@@ -62,6 +70,7 @@ const shutdowns: Record<Exclude<JobState['name'], 'acknowledged' | 'interrupted'
   timedOut: [{ name: 'timedOut' }, [threw(cause)], 'failed', 'failed'],
   failed: [{ name: 'failed', cause }, [{ type: 'delayChosen', delayMs: 9 }], 'failed', 'released'],
   rejecting: [{ name: 'rejecting', cause }, [{ type: 'rejectionFailed' }], 'unstarted', 'released'],
+  keeping: [{ name: 'keeping', cause }, [{ type: 'delayChosen', delayMs: 9 }], 'postponed', null],
   backingOff: [{ name: 'backingOff', cause, forMs: 1 }, [], null, 'released'],
   postponed: [{ name: 'postponed', cause, forMs: 1 }, [], null, 'released'],
   leaving: [{ name: 'leaving' }, [configsRead(true)], null, 'dropped'],
@@ -107,5 +116,7 @@ t.test('crashes decide where a job begins', async (t) => {
   const first = (crashes: number, worker = open) =>
     firstState(lockOf({ ...lease, crashes, hasCrashedAlone: true }, crashes + 1), worker).name
   t.strictSame([first(2), first(3), first(5)], ['waiting', 'isolating', 'rejecting'])
+  const discarding = lockOf({ ...lease, discardsFailed: true, crashes: 5, hasCrashedAlone: true }, 6)
+  t.equal(firstState(discarding, open).name, 'keeping')
   t.equal(first(3, { ...open, hasIsolatedJob: true }), 'acknowledged')
 })

@@ -11,6 +11,7 @@ export function work(client: Client, handler: JobHandler, options: Partial<Share
     groupId: 'g',
     topics: ['jobs'],
     from: 'beginning',
+    discardFailed: options.deadLetter === undefined,
     onAcknowledgement,
     ...options,
   })

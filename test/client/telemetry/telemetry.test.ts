@@ -139,7 +139,12 @@ t.test('retries and the dead letter stay in the trace of their record', async (t
 t.test('the handler of a share consumer continues the trace', async (t) => {
   const [{ client, producer }, sdk] = [await start(t), startSdk(t)]
   await producer.send(order)
-  const worker = client.shareConsumer({ groupId: 'workers', topics: ['orders'], from: 'beginning' })
+  const worker = client.shareConsumer({
+    groupId: 'workers',
+    discardFailed: true,
+    topics: ['orders'],
+    from: 'beginning',
+  })
   await worker.run(() => void worker.close())
   const parentSpanContext = { spanId: idOf(sdk.spans('send orders')[0]) }
   t.match(sdk.spans('process orders'), [{ parentSpanContext }])

@@ -78,7 +78,12 @@ t.test('a share group gets the records between gaps, and a delayed one when it i
   const headers = [{ key: 'lograft-deliver-at', value: Buffer.from(String(Date.now() + 3_600_000)) }]
   await side.import([batchAt(3), batchAt(4, {}, [{ ...plain, headers }]), batchAt(2 ** 33)], 2 ** 33 + 9)
   const offsets: number[] = []
-  await using worker = side.client.shareConsumer({ groupId: 'workers', topics: [topic], from: 'beginning' })
+  await using worker = side.client.shareConsumer({
+    groupId: 'workers',
+    discardFailed: true,
+    topics: [topic],
+    from: 'beginning',
+  })
   void worker.run(({ offset }) => void offsets.push(offset))
   await until('two jobs are done', () => offsets.length === 2)
   await cluster.settled()

@@ -51,7 +51,13 @@ t.test('a queue shows its jobs by state, in the topics that the user may describ
   const finished = new Promise<void>((resolve) => {
     finish = resolve
   })
-  const worker = client.shareConsumer({ groupId: 'mailers', topics, from: 'beginning', concurrency: 10 })
+  const worker = client.shareConsumer({
+    groupId: 'mailers',
+    discardFailed: true,
+    topics,
+    from: 'beginning',
+    concurrency: 10,
+  })
   const running = worker.run(async ({ value }) => {
     if (String(value) === 'nobody') throw new RejectRecord('not an address')
     await finished
@@ -141,35 +147,24 @@ t.test(
   },
 )
 
-t.test(
-  'a queue is created and deleted as a whole, and deleting its group says what follows',
-  options,
-  async (t) => {
-    const secured = await SecuredBrokers.start(t, [{}], { 'offsets.topic.num.partitions': 1 })
-    const browser = await launchBrowser()
-    t.teardown(() => browser.close())
-    const tab = await openTab(t, { browser, url: secured.url() })
-    await tab.go('queues')
-    await tab.fill({ User: 'admin', Password: passwordOf('admin') })
-    await tab.button('Sign in').click()
-    await tab.button('Create queue').click()
-    await tab.fill({ Name: 'mails', Attempts: '3', Backoff: '1m' })
-    await tab.button('Create').click()
-    await tab.sees('3 attempts, backoff from 1 min')
-    await secured.client.producer().send({ topic: 'mails', value: 'ada' })
+t.test('a queue is created and deleted as a whole, also from the page of its group', options, async (t) => {
+  const secured = await SecuredBrokers.start(t, [{}], { 'offsets.topic.num.partitions': 1 })
+  const browser = await launchBrowser()
+  t.teardown(() => browser.close())
+  const tab = await openTab(t, { browser, url: secured.url() })
+  await tab.go('queues')
+  await tab.fill({ User: 'admin', Password: passwordOf('admin') })
+  await tab.button('Sign in').click()
+  await tab.button('Create queue').click()
+  await tab.fill({ Name: 'mails', Attempts: '3', Backoff: '1m' })
+  await tab.button('Create').click()
+  await tab.sees('3 attempts, backoff from 1 min')
+  await secured.client.producer().send({ topic: 'mails', value: 'ada' })
 
-    await tab.go('groups/mails')
-    await tab.button('Delete group').click()
-    await tab.sees('run again, also the finished ones')
-    await tab.button('Delete').click()
-    await tab.sees('Deleted group mails')
-    await tab.go('queues')
-    await tab.sees('These queues have no group')
-    await tab.link('mails').click()
-    await tab.button('Delete queue').click()
-    await tab.fill({ 'Type its name to confirm': 'mails' })
-    await tab.button('Delete').click()
-    await tab.sees('Deleted queue mails')
-    t.strictSame(await secured.client.admin().listTopics(), [])
-  },
-)
+  await tab.go('groups/mails')
+  await tab.button('Delete queue').click()
+  await tab.fill({ 'Type its name to confirm': 'mails' })
+  await tab.button('Delete').click()
+  await tab.sees('Deleted queue mails')
+  t.strictSame(await secured.client.admin().listTopics(), [])
+})

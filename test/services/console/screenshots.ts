@@ -43,7 +43,12 @@ const shipping = client.consumer({
   from: 'end',
   groupProtocol: 'consumer',
 })
-const mailer = client.shareConsumer({ groupId: 'mailer', topics: ['emails'], concurrency: 50 })
+const mailer = client.shareConsumer({
+  groupId: 'mailer',
+  discardFailed: true,
+  topics: ['emails'],
+  concurrency: 50,
+})
 const consuming = Promise.all([
   mailer.run(() => {}),
   (async () => {

@@ -176,7 +176,7 @@ export class Ledger implements Workload {
       for await (const { value } of client.consumer({ ...options, ...settings, isolation: 'read_committed' }))
         note('consumer group', value)
     }
-    const worker = client.shareConsumer({ ...options, groupId: 'workers' })
+    const worker = client.shareConsumer({ ...options, groupId: 'workers', discardFailed: true })
     let hasFailed = false
     const readers = [consume(), worker.run(({ value }) => note('share group', value))]
     const reading = Promise.all(readers.map((reader) => reader.catch(() => (hasFailed = true))))

@@ -208,7 +208,13 @@ export class QueueWorkload implements Workload {
     const [groupId, topic] = [this.#groupId, this.#topic]
     const library = pick(this.#plan.jobs?.libraries ?? (['lograft'] as const), random.fork('library'))
     if (library === 'lograft') {
-      const worker = process.client.shareConsumer({ groupId, topics: [topic], ...options, ...start })
+      const worker = process.client.shareConsumer({
+        groupId,
+        topics: [topic],
+        discardFailed: true,
+        ...options,
+        ...start,
+      })
       void worker.run(handle).catch((error: unknown) => process.fail(error))
     } else {
       const pollRecords = options.concurrency

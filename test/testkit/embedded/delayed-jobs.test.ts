@@ -16,7 +16,7 @@ const hour = 3_600_000
 function startWorker(cluster: Cluster, client: Client): (ms: number) => Promise<string> {
   const handled: string[] = []
   void client
-    .shareConsumer({ groupId, topics: [topic], from: 'beginning' })
+    .shareConsumer({ groupId, discardFailed: true, topics: [topic], from: 'beginning' })
     .run(({ value, deliveryCount }) => {
       handled.push(String(value))
       if (String(value) === 'flaky' && deliveryCount === 1) throw new Error('busy')
@@ -75,7 +75,9 @@ t.test('settled awaits a worker that has yet to join its group', async (t) => {
   const { cluster, client } = await start(t)
   await client.producer().send({ topic, value: 'a', delayMs: hour })
   let handled = 0
-  void client.shareConsumer({ groupId, topics: [topic], from: 'beginning' }).run(() => handled++)
+  void client
+    .shareConsumer({ groupId, discardFailed: true, topics: [topic], from: 'beginning' })
+    .run(() => handled++)
   await cluster.settled()
   t.equal(handled, 0)
   await cluster.clock.advance('1h')

@@ -49,7 +49,7 @@ async function checkGroups(t: Test, client: Client): Promise<void> {
   const admin = client.admin()
   t.match(await admin.committedOffsets('audit'), [{ offset: 60 }, { offset: 60 }])
   const delivered: string[] = []
-  await using worker = client.shareConsumer({ groupId: 'workers', topics: ['jobs'] })
+  await using worker = client.shareConsumer({ groupId: 'workers', discardFailed: true, topics: ['jobs'] })
   void worker.run(({ value }) => void delivered.push(`${value}`))
   await until('the last job is delivered', () => delivered.includes('9'))
   t.strictSame(delivered.sort(), numbers(10).slice(5), 'finished jobs are not delivered again')

@@ -25,10 +25,12 @@ t.test('settled waits for the unfinished records of a share group', async (t) =>
     await send(2)
     const { opened, open } = gate()
     const handled: number[] = []
-    void client.shareConsumer({ topics: ['jobs'], groupId: 'g', concurrency: 2 }).run(async ({ offset }) => {
-      if (offset === 3) await opened
-      handled.push(offset)
-    })
+    void client
+      .shareConsumer({ topics: ['jobs'], groupId: 'g', discardFailed: true, concurrency: 2 })
+      .run(async ({ offset }) => {
+        if (offset === 3) await opened
+        handled.push(offset)
+      })
     await cluster.settled({ groups: ['g'] })
     await send(3)
     await t.rejects(cluster.settled({ timeoutMs: 1000 }), {
@@ -45,7 +47,9 @@ t.test('after a restore, members of both types join again and start where the ch
   await simulated({}, async ({ cluster, client, send }) => {
     const [consumed, shared]: [ConsumerRecord[], ConsumerRecord[]] = [[], []]
     void collect(client.consumer({ topics: ['jobs'], groupId: 'c', groupProtocol: 'consumer' }), consumed)
-    void client.shareConsumer({ topics: ['jobs'], groupId: 's' }).run((record) => shared.push(record))
+    void client
+      .shareConsumer({ topics: ['jobs'], groupId: 's', discardFailed: true })
+      .run((record) => shared.push(record))
     await cluster.settled({ groups: ['c', 's'] })
     await send(1)
     await cluster.settled()

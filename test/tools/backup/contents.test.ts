@@ -110,7 +110,7 @@ t.test('groups of all three types keep their offsets and lose their members', as
     const { value } = await join(restored, protocol).batches().next()
     t.equal(value?.records[0]?.offset, 2, protocol)
   }
-  const worker = restored.client.shareConsumer({ groupId: 'share', topics: ['orders'] })
+  const worker = restored.client.shareConsumer({ groupId: 'share', discardFailed: true, topics: ['orders'] })
   const offset = await new Promise((resolve, reject) => {
     worker.run((record) => resolve(record.offset)).catch(reject)
   })

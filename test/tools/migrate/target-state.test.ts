@@ -99,7 +99,7 @@ t.test('a standby rejects other writers, follows a rewind, and ages without its 
   await t.rejects(commit(target, 'billing', 0), refusal)
   await t.rejects(target.admin.deleteRecords([{ ...first, before: 1 }]), refusal)
   await t.rejects(
-    target.client.shareConsumer({ groupId: 'workers', topics: [topic] }).run(() => {}),
+    target.client.shareConsumer({ groupId: 'workers', discardFailed: true, topics: [topic] }).run(() => {}),
     refusal,
   )
   await commit(source, 'billing', 1)

@@ -188,7 +188,12 @@ t.test('a share group gets the records at the offsets of lost ones that it had a
     const workUntil = (last: string) =>
       cluster.withClient(async (client) => {
         const handled: string[] = []
-        const worker = client.shareConsumer({ groupId: 'workers', topics: ['orders'], from: 'beginning' })
+        const worker = client.shareConsumer({
+          groupId: 'workers',
+          discardFailed: true,
+          topics: ['orders'],
+          from: 'beginning',
+        })
         const running = worker.run(({ value }) => void handled.push(String(value)))
         await cluster.until(() => handled.includes(last))
         await worker.close()

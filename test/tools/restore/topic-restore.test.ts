@@ -340,7 +340,7 @@ t.test('a share group that waits for the topic gets its old records only if it a
   plant(store)
   const handled = { end: [] as string[], beginning: [] as string[] }
   for (const from of ['end', 'beginning'] as const) {
-    const worker = site.client.shareConsumer({ groupId: from, topics: ['orders'], from })
+    const worker = site.client.shareConsumer({ groupId: from, discardFailed: true, topics: ['orders'], from })
     void worker.run(({ value }) => void handled[from].push(String(value)))
     await until(
       'the member',
@@ -351,7 +351,7 @@ t.test('a share group that waits for the topic gets its old records only if it a
   await admin.restoreTopic('orders')
   await site.client.producer().send({ topic: 'orders', value: 'new' })
   for (const groupId of ['end', 'beginning'] as const) {
-    const worker = site.client.shareConsumer({ groupId, topics: ['orders'] })
+    const worker = site.client.shareConsumer({ groupId, discardFailed: true, topics: ['orders'] })
     void worker.run(({ value }) => void handled[groupId].push(String(value)))
     await until('the new record', () => handled[groupId].includes('new'))
     await worker.close()

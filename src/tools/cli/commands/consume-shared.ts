@@ -1,5 +1,11 @@
 /** `lograft consume --group-protocol share` */
-import type { Admin, Client, ConsumerRecord, Position } from '../../../../client/client.ts'
+import {
+  type Admin,
+  type Client,
+  type ConsumerRecord,
+  type Position,
+  PostponeRecord,
+} from '../../../../client/client.ts'
 import { asKafkaError, partitionsOf } from '../../../../client/internal.ts'
 import { isOutputClosed, printBytes } from '../terminal.ts'
 
@@ -24,6 +30,8 @@ export async function printShared(
     groupId,
     topics: [topic],
     handlerTimeoutMs: Infinity,
+    // Printing fails no record: an error closes the worker, and the record goes back without using an attempt.
+    discardFailed: true,
     signal,
     ...limit,
   })
@@ -38,9 +46,9 @@ export async function printShared(
       })
       if (isOutputClosed()) throw new Error('the output is closed')
       if (++printed === count) void worker.close()
-    } catch (error) {
+    } catch {
       void worker.close()
-      throw error
+      throw new PostponeRecord({ delayMs: 0 })
     }
   })
   if (failures.length > 0) throw failures[0]

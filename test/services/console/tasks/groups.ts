@@ -41,7 +41,7 @@ export function groupTasks(t: Test, context: TaskContext): void {
         const options = { groupId, topics: ['emails'], from: 'beginning' } as const
         const member =
           type === 'Share'
-            ? client.shareConsumer(options)
+            ? client.shareConsumer({ ...options, discardFailed: true })
             : client.consumer({ ...options, groupProtocol: type === 'Classic' ? 'classic' : 'consumer' })
         t.teardown(() => member.close())
         await new Promise<void>((resolve, reject) => {

@@ -133,6 +133,7 @@ t.test(
     )
     const worker = client.shareConsumer({
       groupId: 'queue',
+      discardFailed: true,
       topics: ['orders'],
       concurrency: 6,
       fetchWaitMs: 50,

@@ -212,6 +212,7 @@ t.test('the jobs and failures of a queue come from all leaders, and outlast its 
     await cluster.withClient(async (client) => {
       const worker = client.shareConsumer({
         groupId: 'workers',
+        discardFailed: true,
         topics: ['jobs'],
         from: 'beginning',
         concurrency: 10,

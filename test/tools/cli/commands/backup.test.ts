@@ -56,7 +56,12 @@ t.test('a delayed job still waits in a restored cluster', async (t) => {
   t.match(await lograft(['backup', 'restore', 'backups', '--data-dir', 'new/node-1'], { cwd }), { code: 0 })
   const cluster = await clusterFor(t, { dataDir: join(cwd, 'new') })
   const handled: string[] = []
-  const worker = clientFor(t, cluster).shareConsumer({ groupId: 'g', topics: ['jobs'], from: 'beginning' })
+  const worker = clientFor(t, cluster).shareConsumer({
+    groupId: 'g',
+    discardFailed: true,
+    topics: ['jobs'],
+    from: 'beginning',
+  })
   void worker.run(({ value }) => handled.push(String(value)))
   await cluster.settled({ groups: ['g'] })
   t.strictSame(handled, ['ready'])

@@ -1,0 +1,35 @@
+/** Refuses to work for a group that discards failed jobs, on brokers that may not check that when a member joins. */
+import { noDeadLetterTopic, queuesSinceLevel } from '../../src/protocol/queues.ts'
+import { describeFeatures, findFeatureLevel } from '../admin/admin-features.ts'
+import { BrokerRefused } from '../base/errors.ts'
+import type { Cluster } from '../connection/cluster.ts'
+import { GroupConfigCache } from './group-configs.ts'
+import { needsDeadLetters, type ShareSettings } from './share-settings.ts'
+
+/** From this feature level on, every coordinator of lograft honors `needsDeadLetters`. */
+const brokersCheckSinceLevel = 10
+/** The level of Kafka's feature share.version that has dead letters. @source KIP-1191 */
+const deadLettersShareVersion = 2
+/** How long a new group config may take to reach every broker. */
+const propagationMs = 500
+
+/** A failure to find out refuses nothing. @throws BrokerRefused INVALID_CONFIG */
+export async function checkDeadLetters(cluster: Cluster, settings: ShareSettings): Promise<void> {
+  if (needsDeadLetters(settings) && (await cluster.bestEffort((brief) => isKnownToDiscard(brief, settings))))
+    throw new BrokerRefused('INVALID_CONFIG', `group ${settings.groupId}`, noDeadLetterTopic)
+}
+
+async function isKnownToDiscard(cluster: Cluster, { groupId, topics }: ShareSettings): Promise<boolean> {
+  const features = await describeFeatures(cluster, 'any')
+  const level = findFeatureLevel(features)?.level ?? 0
+  const mayBeQueue = level >= queuesSinceLevel && topics.includes(groupId)
+  if (level >= brokersCheckSinceLevel || mayBeQueue) return false
+  const shareVersion = features.find(({ name }) => name === 'share.version')?.level ?? 0
+  // Without share groups, the join fails with the better error.
+  if (shareVersion < deadLettersShareVersion) return shareVersion > 0
+  const configs = new GroupConfigCache(cluster, groupId)
+  const lacksTopic = async () => (await configs.read())?.hasDeadLetterTopic === false
+  if (!(await lacksTopic())) return false
+  await cluster.scope.sleep(propagationMs)
+  return await lacksTopic()
+}
