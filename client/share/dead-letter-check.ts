@@ -1,5 +1,5 @@
 /** Refuses to work for a group that discards failed jobs, on brokers that may not check that when a member joins. */
-import { noDeadLetterTopic, queuesSinceLevel } from '../../src/protocol/queues.ts'
+import { queuesSinceLevel } from '../../src/protocol/queues.ts'
 import { describeFeatures, findFeatureLevel } from '../admin/admin-features.ts'
 import { BrokerRefused } from '../base/errors.ts'
 import type { Cluster } from '../connection/cluster.ts'
@@ -13,10 +13,19 @@ const deadLettersShareVersion = 2
 /** How long a new group config may take to reach every broker. */
 const propagationMs = 500
 
+export function noDeadLetterTopic(groupId: string): BrokerRefused {
+  return new BrokerRefused(
+    'INVALID_CONFIG',
+    `group ${groupId}`,
+    'it has no dead-letter topic, so failed jobs would be lost, which needs the option discardFailed',
+    'to keep them, declare a queue with createQueue, or pass the option deadLetter',
+  )
+}
+
 /** A failure to find out refuses nothing. @throws BrokerRefused INVALID_CONFIG */
 export async function checkDeadLetters(cluster: Cluster, settings: ShareSettings): Promise<void> {
   if (needsDeadLetters(settings) && (await cluster.bestEffort((brief) => isKnownToDiscard(brief, settings))))
-    throw new BrokerRefused('INVALID_CONFIG', `group ${settings.groupId}`, noDeadLetterTopic)
+    throw noDeadLetterTopic(settings.groupId)
 }
 
 async function isKnownToDiscard(cluster: Cluster, { groupId, topics }: ShareSettings): Promise<boolean> {

@@ -4,6 +4,7 @@
  * @source KIP-932
  */
 
+import { errorName } from '../../src/base/error-codes.ts'
 import { ShareGroupHeartbeat } from '../../src/protocol/apis/share-group-heartbeat.ts'
 import type { ConnectionPurpose } from '../connection/broker-pool.ts'
 import type { Cluster } from '../connection/cluster.ts'
@@ -15,6 +16,7 @@ import {
   type PartitionId,
 } from '../consumer/member-session.ts'
 import { type NamedPartition, nameTopics } from '../consumer/topic-names.ts'
+import { noDeadLetterTopic } from './dead-letter-check.ts'
 import { needsDeadLetters, type ShareSettings } from './share-settings.ts'
 import { offsetResetOf } from './start-position.ts'
 
@@ -66,7 +68,7 @@ export class ShareMember implements HeartbeatSender {
     return this.#session.close(memberEpochs.leave, timeoutMs)
   }
 
-  sendHeartbeat(
+  async sendHeartbeat(
     member: { memberId: string; memberEpoch: number },
     isFull: boolean,
   ): Promise<HeartbeatResponse> {
@@ -80,6 +82,10 @@ export class ShareMember implements HeartbeatSender {
     }
     const subscribedTopicNames = isFull ? topics : null
     const request = { groupId, ...member, subscribedTopicNames, ...wishes, wantsEveryPartition: true }
-    return this.#cluster.requestCoordinator(groupId, ShareGroupHeartbeat, request, { purpose: this.#purpose })
+    const response = await this.#cluster.requestCoordinator(groupId, ShareGroupHeartbeat, request, {
+      purpose: this.#purpose,
+    })
+    if (errorName(response.errorCode) === 'INVALID_CONFIG') throw noDeadLetterTopic(groupId)
+    return response
   }
 }

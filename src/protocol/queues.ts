@@ -15,10 +15,5 @@ export const keepPendingSinceLevel = 10
 
 export const defaultDeadLetterTopic = (queue: string): string => `dlq.${queue}`
 
-/** Why a share consumer does not start. A broker and the client can both find that out. */
-export const noDeadLetterTopic =
-  'it has no dead-letter topic, so failed jobs would be lost. Declare a queue with createQueue, or give the share ' +
-  'consumer the option deadLetter; to accept the loss, pass discardFailed: true'
-
 /** The level of the feature `lograft.version` that has declared queues and the start positions of subscriptions. */
 export const queuesSinceLevel = 6

@@ -5,6 +5,7 @@
  */
 import { deadLetterHeaderPrefix, deadLetterHeaders } from '../../protocol/dead-letter-headers.ts'
 import type { FailureReason } from '../../protocol/leases.ts'
+import { deliverAtHeader } from '../../records/deliver-at.ts'
 import { BatchBuilder, type RecordContent, type RecordHeader, readRecords } from '../../records/records.ts'
 
 /** The share partition in which records have failed. */
@@ -62,12 +63,17 @@ export function referenceBytes({ groupId, topic }: Origin): number {
   return 360 + topic.length + Buffer.byteLength(groupId)
 }
 
-/** Returns null without an original. Its own dead-letter headers are dropped, so that a producer cannot forge any. */
+/**
+ * Returns null without an original. Its own dead-letter headers are dropped, so that a producer cannot forge any. So is
+ * its delay, which has passed or is invalid, and for which the topic could reject the copy for good.
+ */
 export function copyRecordOf(origin: Origin, letter: DeadLetter): LetterRecord | null {
   const { original } = letter
   const [record] = original === null ? [] : readRecords(original, 0, { maxExpandedBytes: original.length })
   if (record === undefined) return null
-  const own = record.headers.filter(({ key }) => !key.startsWith(deadLetterHeaderPrefix))
+  const own = record.headers.filter(
+    ({ key }) => !key.startsWith(deadLetterHeaderPrefix) && key !== deliverAtHeader,
+  )
   return { key: record.key, value: record.value, headers: [...own, ...headersOf(origin, letter)] }
 }
 

@@ -35,8 +35,8 @@ interface ClaimingSession {
   readonly isClosed: boolean
 }
 
-/** The member for which records are read. */
-export interface Reader {
+/** What the member that reads has asked for. */
+export interface ReadPreference {
   readonly prefersCommitted: boolean
 }
 
@@ -69,7 +69,7 @@ export class Delivery implements PartitionWatcher, WrittenState {
   readonly groupId: string
   readonly partition: Partition
   readonly #host: DeliveryHost
-  readonly #opener: Reader | null
+  readonly #opener: ReadPreference | null
   readonly #scope: TaskScope
   readonly #leaderEpoch: number
   readonly #loader: StateLoader
@@ -89,7 +89,7 @@ export class Delivery implements PartitionWatcher, WrittenState {
   #sessions = 0
   #claimant: object | null = null
 
-  constructor(host: DeliveryHost, groupId: string, partition: Partition, opener: Reader | null) {
+  constructor(host: DeliveryHost, groupId: string, partition: Partition, opener: ReadPreference | null) {
     this.#host = host
     this.#opener = opener && { prefersCommitted: opener.prefersCommitted }
     this.groupId = groupId
@@ -176,7 +176,7 @@ export class Delivery implements PartitionWatcher, WrittenState {
   }
 
   /** Tries to take the exclusive right to `acquire`. After success, `claimant` has to `unclaim` soon. */
-  claim(claimant: object, attachedAt: number, reader: Reader): boolean {
+  claim(claimant: object, attachedAt: number, reader: ReadPreference): boolean {
     if (this.#claimant === null && this.#writer.isCommitted(attachedAt) && this.#hasAvailable(reader))
       this.#claimant = claimant
     return this.#claimant === claimant
@@ -189,12 +189,16 @@ export class Delivery implements PartitionWatcher, WrittenState {
   }
 
   /** About how many bytes follow the first available record. */
-  availableBytes(reader: Reader): number {
+  availableBytes(reader: ReadPreference): number {
     return this.partition.bytesFrom(this.#nextOffset(), this.#isolationOf(reader))
   }
 
   /** Reads and locks records. The caller holds the claim, and releases the buffers. @throws Refused, Faulted */
-  async acquire(acquisition: Acquisition, budget: ReadBudget, reader: Reader): Promise<AcquiredRecords> {
+  async acquire(
+    acquisition: Acquisition,
+    budget: ReadBudget,
+    reader: ReadPreference,
+  ): Promise<AcquiredRecords> {
     const share = this.#loaded()
     const acquired = await this.#reader.acquire(share, acquisition, this.#isolationOf(reader), budget)
     if (this.isClosed) return acquired
@@ -400,12 +404,12 @@ export class Delivery implements PartitionWatcher, WrittenState {
   }
 
   /** Without a reader, it is the group's level, at which a member sees the most. */
-  #isolationOf(reader: Reader | null): IsolationLevel {
+  #isolationOf(reader: ReadPreference | null): IsolationLevel {
     const { isolationLevel, hasIsolationLevel } = this.config
     return reader?.prefersCommitted === true && !hasIsolationLevel ? 'read_committed' : isolationLevel
   }
 
-  #hasAvailable(reader: Reader | null): boolean {
+  #hasAvailable(reader: ReadPreference | null): boolean {
     const { partition } = this
     if (this.#share === null || this.isClosed || !partition.isReady) return false
     const [{ maxRecordLocks }, isolation] = [this.config, this.#isolationOf(reader)]

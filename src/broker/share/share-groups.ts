@@ -12,7 +12,7 @@ import type { ClusterState } from '../../machines/cluster/state.ts'
 import { waitingCountOf } from '../../machines/share-state/state.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { DeadLetterSink } from './archiver.ts'
-import { Delivery, type DeliveryHost, type Reader, type SessionEnd } from './delivery.ts'
+import { Delivery, type DeliveryHost, type ReadPreference, type SessionEnd } from './delivery.ts'
 import { FailureLog } from './failure-log.ts'
 import { type DeletedRecords, type ShareMetrics, zeroCounters } from './share-metrics.ts'
 import { type SessionKey, ShareSession } from './share-session.ts'
@@ -179,7 +179,7 @@ export class ShareGroups implements DeliveryHost {
   }
 
   /** Finds or creates a delivery; attach a session at once. @throws Refused NOT_LEADER_OR_FOLLOWER during shutdown */
-  open(groupId: string, partition: Partition, reader: Reader | null = null): Delivery {
+  open(groupId: string, partition: Partition, reader: ReadPreference | null = null): Delivery {
     if (this.#isClosed) throw new Refused('NOT_LEADER_OR_FOLLOWER', 'this broker is stopping')
     const ofGroup = this.#deliveries.get(groupId) ?? new Map<Partition, Delivery>()
     const delivery = ofGroup.get(partition) ?? new Delivery(this, groupId, partition, reader)

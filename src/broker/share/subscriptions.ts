@@ -15,7 +15,6 @@ import {
   unknownOffsets,
 } from '../../machines/groups/modern/start-positions.ts'
 import { startCalls } from '../../protocol/peer/start-calls.ts'
-import { noDeadLetterTopic } from '../../protocol/queues.ts'
 import { topicNameLengthMax } from '../../protocol/topic-name.ts'
 import { askLeaders, type LeaderCaller } from '../cluster/ask-leaders.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
@@ -114,7 +113,7 @@ export class Subscriptions {
       return deadLetterConfigOf(image.groupConfigs.get(groupId)) === null && !mayBecomeQueue
     }
     if (discards() && (await this.#catchUp()) && discards())
-      throw new Refused('INVALID_CONFIG', noDeadLetterTopic)
+      throw new Refused('INVALID_CONFIG', 'the group has no dead-letter topic')
   }
 
   /** Stores start positions for those of the topics that have none. @throws Refused */

@@ -55,12 +55,12 @@ t.test(
     }),
 )
 
-t.test('a copy comes from a batch of any codec, and has no forged headers', (t) =>
+t.test('a copy comes from a batch of any codec, and has no forged headers and no delay', (t) =>
   Queue.run({}, async (queue) => {
     await queue.configure(copying)
     await queue.createTarget({ 'compression.type': 'gzip' })
     const codecs = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
-    const headers = { trace: '7', '__dlq.errors.topic': 'payments' }
+    const headers = { trace: '7', 'lograft-deliver-at': '1', '__dlq.errors.topic': 'payments' }
     for (const compression of codecs)
       await queue.client
         .producer({ compression })

@@ -90,17 +90,11 @@ t.test('every order of sending, working and declaring runs each job once, and no
   }),
 )
 
-t.test('a group starts at the end if it asks for that, or if its topic cannot become its queue', (t) =>
+t.test('a group starts at the end if it asks for that, although its topic could become its queue', (t) =>
   run(1, async (admin, client, cluster) => {
-    await admin.createTopics([{ name: 'created' }])
     await admin.alterConfigs({ type: 'group', name: 'configured' }, { 'share.auto.offset.reset': 'latest' })
     const producer = client.producer()
-    const cases = {
-      created: {},
-      configured: {},
-      asked: { from: 'end' },
-      shared: { groupId: 'other' },
-    } as const
+    const cases = { configured: {}, asked: { from: 'end' } } as const
     for (const [topic, options] of Object.entries(cases)) {
       await producer.send({ topic, partition: 0, value: 'early' })
       const handled: string[] = []

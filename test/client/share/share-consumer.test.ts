@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto'
 import t from 'tap'
 import { RejectRecord, type ShareHandler } from '../../../client/client.ts'
+import { contentsOf } from '../../support/dead-letters.ts'
 import { simulated } from '../simulated.ts'
 import { watch } from '../watch.ts'
 import { work } from './work.ts'
@@ -93,26 +94,19 @@ t.test('a dead letter that fits its topic only when compressed is copied whole',
   })
 })
 
-t.test('a record that is too large for the dead-letter topic does not block the handler', async (t) => {
+t.test('a record that is too large for the dead-letter topic waits until the limit is raised', async (t) => {
   await simulated(smallDeadLetters, async ({ client, logged, send, sleep }) => {
     const value = createHash('shake256', { outputLength: 2000 }).digest()
     await client.producer().send({ topic: 'jobs', key: 'k', value, headers: [{ key: 'own', value }] })
     await send(1)
     const { results } = work(client, reject, { deadLetter: { topic: 'dead' } })
     await sleep('10s')
+    t.same(results, [])
+    t.match(logged[0], /offset 0 of jobs-0 stays unfinished.*raise max\.message\.bytes/)
+    await client.admin().alterConfigs({ type: 'topic', name: 'dead' }, { 'max.message.bytes': 10_000 })
+    await sleep('10s')
     t.same(results, ['0#1 rejected', '1#1 rejected'])
-    t.match(logged, [/offset 0 of jobs-0 is too large for the dead-letter topic dead.*max\.message\.bytes/])
-    const copies: string[] = []
-    for await (const { key, value, headers } of client.consumer({
-      topics: ['dead'],
-      from: 'beginning',
-      stopAtEnd: true,
-    }))
-      copies.push(`${key}=${value} ${headers.map((header) => `${header.key}=${header.value}`).join(' ')}`)
-    t.match(copies, [
-      /^k= __dlq.errors.topic=jobs .*offset=0 .*truncated=true .*stack=/,
-      /^null=0 (?!.*truncated)/,
-    ])
+    t.same((await contentsOf(client, 'dead'))[0]?.value, value)
   })
 })
 

@@ -100,7 +100,12 @@ t.test('a preview warns of unread records, waiting jobs and delayed jobs', async
   await producer.send({ topic: 'jobs', value: 'reminder', delayMs: 3 * 86_400_000 })
   await admin.resetOffsets('billing', { topics: ['jobs'], to: 1 })
   await admin.resetOffsets('done', { topics: ['jobs'], to: 3 })
-  const worker = client.shareConsumer({ groupId: 'workers', topics: ['jobs'], from: 'beginning' })
+  const worker = client.shareConsumer({
+    groupId: 'workers',
+    discardFailed: true,
+    topics: ['jobs'],
+    from: 'beginning',
+  })
   const working = worker.run(() => {})
   await until('only the reminder is left', async () => {
     const counts = await admin.jobCounts('workers').catch(() => null)

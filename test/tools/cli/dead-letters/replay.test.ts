@@ -120,7 +120,7 @@ t.test('nothing is sent or marked for a deleted, empty, aborted or invented orig
     'not available',
   ])
   t.strictSame(await contentsOf(client, 'jobs'), before)
-  t.equal(await marked(), undefined)
+  t.equal(await marked(), '')
 })
 
 t.test('a job returns from the dead letter that the broker wrote', async (t) => {
