@@ -39,7 +39,7 @@ t.test('settled waits for the unfinished records of a share group', async (t) =>
     })
     open()
     await cluster.settled()
-    t.same(handled, [2, 4, 3])
+    t.same(handled, [0, 1, 2, 4, 3])
   })
 })
 
