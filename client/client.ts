@@ -197,7 +197,14 @@ export type {
   SnapshotGap,
   SnapshotSeries,
   Snapshots,
+  StatefulConsumerOptions,
 } from './snapshots/snapshots.ts'
+export type {
+  StatefulBatch,
+  StatefulConsumer,
+  StateOptions,
+  WithState,
+} from './snapshots/stateful-consumer.ts'
 export type { EventTable, Table, ValueTable } from './table/table.ts'
 export { KeyFailed, NotWritten, TableFailed } from './table/table-errors.ts'
 export type {
@@ -219,6 +226,7 @@ export type {
   TypedTransaction,
 } from './typed/typed-producer.ts'
 export type { TypedBatch, TypedDeliveredRecord, TypedRecord } from './typed/typed-records.ts'
+export type { TypedStatefulConsumer } from './typed/typed-stateful-consumer.ts'
 
 /** A client that has created this many producers probably creates one for each record. */
 const manyProducers = 1_000

@@ -293,9 +293,7 @@ export class Snapshots {
     given: SnapshotReadOptions & Partial<Record<keyof StateOptions<object>, unknown>>,
   ): Promise<Consumer> {
     checkConsumerOptions(given)
-    const { name = nameOfGroup(given.groupId), version, allowCompacted = false, ...others } = given
-    // Aborted records are not part of the state.
-    const options = { ...others, isolation: others.isolation ?? 'read_committed' }
+    const { name = nameOfGroup(given.groupId), version, allowCompacted = false, ...options } = given
     checkBoolean('allowCompacted', allowCompacted)
     const series = seriesIdOf({ name, version })
     const partitions = await this.#partitionsOf(options.assignments ?? [], options.topics ?? [])

@@ -1,0 +1,21 @@
+// @slow runs the example as a process
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import t from 'tap'
+import { startCluster } from '../../src/testkit/embedded/embedded.ts'
+import { root } from '../runner/tiers.ts'
+import { lograftFor, quote, runPage } from './page-shell.ts'
+
+t.test('the group of docs/retention.md continues from its snapshots', async (t) => {
+  await using cluster = await startCluster()
+  const page = readFileSync(join(root, 'docs/retention.md'), 'utf8')
+  const [section = ''] = /^### State in a consumer group.*?(?=^### )/ms.exec(page) ?? []
+  const [, program = ''] = /^```js\n(.*?)^```/ms.exec(section) ?? []
+  // Inside the package, the program can import it by its name.
+  const directory = mkdtempSync(join(root, 'build/programs-'))
+  t.teardown(() => rmSync(directory, { recursive: true }))
+  writeFileSync(join(directory, 'totals.mjs'), program.replace('127.0.0.1:9092', cluster.bootstrap.join()))
+  const node = `${quote(process.execPath)} ${quote(directory)}/"$1"`
+  t.equal(await runPage(t, section, { lograft: lograftFor(cluster.bootstrap), node }, 0), 2)
+  t.strictSame(await cluster.records('usage'), [], 'the snapshots have replaced the records')
+})
