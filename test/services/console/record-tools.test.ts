@@ -83,6 +83,7 @@ t.test('dead letters show their reasons, and the chosen ones are replayed in ord
   await tab.button('Replay 1 record').click()
   await tab.sees('Replayed 1 record.')
   await tab.page.reload()
+  await tab.link('Offset 1 of partition 0').click()
   await tab.button('Replay').click()
   await tab.sees('This leaves out 1 replayed record.')
   await tab.field('Also send records that were replayed before').check()
