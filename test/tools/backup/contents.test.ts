@@ -263,7 +263,9 @@ t.test(
     t.ok((await site.backup(as('backup'))).omittedCredentials > 0)
     t.equal((await site.backup({ ...as('admin'), includeCredentials: true })).omittedCredentials, 0)
 
-    t.strictSame(await (await site.restored({ backup: 1 })).client.admin().describeUserScramCredentials(), [])
+    await t.rejects(site.restored({ backup: 1 }), /the cluster has ACLs, but this broker has no authorizer/)
+    const open = await site.restored({ backup: 1 }, { settings: { 'lograft.acls.ignore': true } })
+    t.strictSame(await open.client.admin().describeUserScramCredentials(), [])
     const settings = {
       'listener.security.protocol.map': 'PLAINTEXT:SASL_PLAINTEXT',
       'sasl.enabled.mechanisms': 'SCRAM-SHA-256',

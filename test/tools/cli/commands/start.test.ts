@@ -351,30 +351,26 @@ t.test('a broker that cannot start exits with 1 and names the reason', async (t)
   t.match(await sentence('--port', '0', '--data-dir', data, '--node-id', '2'), /data directory .* node 1/)
 })
 
-t.test(
-  'an open listener off loopback starts with a warning, and an open peer port with ACLs does not',
-  async (t) => {
-    const directory = await directoryFor(t)
-    // The resolver takes this for 127.0.0.1 and the broker does not, so the test exposes no port.
-    const words = ['start', '--host', '127.1', '--port', '0', '--no-http', '--data-dir']
-    const child = start([...words, join(directory, 'open')])
-    t.teardown(() => child.kill('SIGKILL'))
-    let printed = ''
-    child.stderr?.on('data', (chunk) => {
-      printed += String(chunk)
-      if (printed.includes('WARNING') && !child.killed) child.kill('SIGTERM')
-    })
-    t.match(await outcomeOf(child), {
-      code: 0,
-      stderr: /is ready.*\nWARNING: the listener PLAINTEXT:\/\/127\.1:0 does not authenticate clients/s,
-    })
-    const authorizer = 'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer'
-    t.match(
-      await outcomeOf(start([...words, join(directory, 'acls'), '--peer-port', '0', '--set', authorizer])),
-      {
-        code: 1,
-        stderr: /the port for other brokers, 127\.1:0, does not authenticate/,
-      },
-    )
-  },
-)
+t.test('an open listener off loopback starts with a warning, and an open peer port does not', async (t) => {
+  const directory = await directoryFor(t)
+  // The resolver takes this for 127.0.0.1 and the broker does not, so the test exposes no port.
+  const words = ['start', '--host', '127.1', '--port', '0', '--no-http', '--data-dir']
+  const child = start([...words, join(directory, 'open')])
+  t.teardown(() => child.kill('SIGKILL'))
+  let printed = ''
+  child.stderr?.on('data', (chunk) => {
+    printed += String(chunk)
+    if (printed.includes('WARNING') && !child.killed) child.kill('SIGTERM')
+  })
+  t.match(await outcomeOf(child), {
+    code: 0,
+    stderr: /is ready.*\nWARNING: the listener PLAINTEXT:\/\/127\.1:0 does not authenticate clients/s,
+  })
+  t.match(
+    await outcomeOf(start([...words, join(directory, 'peer'), '--peer-port', '0', '--join', '127.0.0.1:1'])),
+    {
+      code: 1,
+      stderr: /the port for other brokers, 127\.1:0, does not authenticate/,
+    },
+  )
+})

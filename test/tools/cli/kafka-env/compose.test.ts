@@ -113,24 +113,29 @@ async function serves(t: Test, file: ComposeFile, port: number, security: Partia
   }
 }
 
+const changed = (file: ComposeFile, variables: Record<string, string>): ComposeFile =>
+  Object.fromEntries(Object.entries(file).map(([service, own]) => [service, { ...own, ...variables }]))
+const onPrivateNetwork = (file: ComposeFile) =>
+  changed(file, { LOGRAFT_LOGRAFT_PEER_ALLOW_ANONYMOUS: 'true' })
+
+t.test('several nodes are refused while their peer port is open', (t) =>
+  t.rejects(serves(t, apache.combined, 19_092), /does not authenticate.*lograft.peer.allow.anonymous/),
+)
 t.test('apache/kafka: one node', (t) => serves(t, apache.single, 19_092))
 t.test('apache/kafka: one node with TLS', (t) => serves(t, apache.singleSsl, 19_093, mutualTls))
 t.test('apache/kafka: one node with SASL', (t) =>
   serves(t, apache.singleSasl, 19_094, { sasl: { mechanism: 'PLAIN', ...alice } }),
 )
-t.test('apache/kafka: three nodes', (t) => serves(t, apache.combined, 19_092))
+t.test('apache/kafka: three nodes', (t) => serves(t, onPrivateNetwork(apache.combined), 19_092))
 t.test('apache/kafka: three nodes with TLS', (t) => serves(t, apache.combinedSsl, 19_093, mutualTls))
 t.test('cp-kafka: one node', (t) => serves(t, confluent.single, 29_092))
 t.test('cp-kafka: one node with ZooKeeper', (t) => serves(t, confluent.singleZooKeeper, 29_092))
 t.test('bitnami/kafka: one node', (t) => serves(t, bitnami.single, 9092))
-t.test('bitnami/kafka: three nodes', (t) => serves(t, bitnami.cluster, 9092))
+t.test('bitnami/kafka: three nodes', (t) => serves(t, onPrivateNetwork(bitnami.cluster), 9092))
 t.test('bitnami/kafka: one node with TLS and users for PLAIN and SCRAM', async (t) => {
   for (const mechanism of ['PLAIN', 'SCRAM-SHA-512'] as const)
     await serves(t, bitnami.singleSaslSsl, 9092, { tls: { ca: identity.ca }, sasl: { mechanism, ...alice } })
 })
-
-const changed = (file: ComposeFile, variables: Record<string, string>): ComposeFile =>
-  Object.fromEntries(Object.entries(file).map(([service, own]) => [service, { ...own, ...variables }]))
 
 t.test(
   'separate controllers are refused, and the file serves after the change that the message names',
@@ -145,7 +150,7 @@ t.test(
       KAFKA_PROCESS_ROLES: 'broker,controller',
       KAFKA_CONTROLLER_QUORUM_VOTERS: '4@kafka-1:9093,5@kafka-2:9093,6@kafka-3:9093',
     })
-    await serves(t, brokers, 19_092)
+    await serves(t, onPrivateNetwork(brokers), 19_092)
   },
 )
 
@@ -163,12 +168,12 @@ t.test(
         /KAFKA_BROKER_ID suggests.*KAFKA_CONTROLLER_QUORUM_VOTERS=ID@HOST:PORT/,
       )
     const voters = { KAFKA_CONTROLLER_QUORUM_VOTERS: '1@kafka1:9193,2@kafka2:9193,3@kafka3:9193' }
-    await serves(t, changed(confluent.threeZooKeeper, voters), 19_092)
+    await serves(t, onPrivateNetwork(changed(confluent.threeZooKeeper, voters)), 19_092)
   },
 )
 
 t.test('a broker joins a single controller through controller.quorum.bootstrap.servers', async (t) => {
-  const dynamic = changed(apache.combined, {
+  const dynamic = changed(onPrivateNetwork(apache.combined), {
     KAFKA_CONTROLLER_QUORUM_VOTERS: '',
     KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: 'kafka-1:9093',
   })
