@@ -5,6 +5,7 @@
 import { partitionPoint } from '../../base/binary-search.ts'
 import { heapBytesOf } from '../../base/heap-bytes.ts'
 import type { RecordValue, RegistryRecord } from './records.ts'
+import { SchemaTexts } from './schema-texts.ts'
 import { type Mode, type RegistryConfig, storedConfigOf, storedModeOf } from './setting-values.ts'
 import { type SchemaReference, type StoredSchema, storedSchemaOf } from './stored-schema.ts'
 import { contextOf, defaultContext, joinSubject, parseSubject, splitSubject } from './subject-names.ts'
@@ -46,9 +47,9 @@ class SchemaIndex {
 
 const keyOf = (item: number | string, scope: string): string => `${item} ${scope}`
 
-/** Estimates the heap of one version: its record, what was parsed from it, and its entries in the indexes. */
+/** Estimates the heap of one version without its text: its record, what was parsed from it, and its entries in the indexes. */
 const schemaBytes = ({ value, targets, metadata, ruleSet }: StoredSchema): number =>
-  1500 + 400 * targets.length + heapBytesOf([value, targets, metadata, ruleSet])
+  1500 + 400 * targets.length + heapBytesOf([{ ...value, schema: null }, targets, metadata, ruleSet])
 
 export class RegistryState {
   /** The versions of each subject in ascending order. No list is empty. */
@@ -69,8 +70,13 @@ export class RegistryState {
   /** By subject or context; '' is the default context. */
   readonly configs = new Map<string, RegistryConfig>()
   readonly modes = new Map<string, Mode>()
+  readonly texts = new SchemaTexts()
+  #bytesWithoutTexts = 0
+
   /** An estimate of the heap that schemas, contexts, configs and modes take. */
-  heapBytes = 0
+  get heapBytes(): number {
+    return this.#bytesWithoutTexts + this.texts.heapBytes
+  }
 
   /** The highest id ever assigned in a context. Ids are never reused, even after their schema is deleted. */
   lastId(idContext = defaultContext): number {
@@ -231,16 +237,16 @@ export class RegistryState {
   /** Empties the state, when the topic has been replaced or has lost records. */
   clear(): void {
     const maps = [this.#subjects, this.#contexts, this.#lastIds, this.configs, this.modes]
-    for (const collection of [...maps, ...this.#indexes]) collection.clear()
-    this.heapBytes = 0
+    for (const collection of [...maps, ...this.#indexes, this.texts]) collection.clear()
+    this.#bytesWithoutTexts = 0
   }
 
   #setEntry<Value>(entries: Map<string, Value>, key: string, value: Value | null): void {
-    if (entries.has(key)) this.heapBytes -= heapBytesOf([key, entries.get(key)])
+    if (entries.has(key)) this.#bytesWithoutTexts -= heapBytesOf([key, entries.get(key)])
     if (value === null) entries.delete(key)
     else {
       entries.set(key, value)
-      this.heapBytes += heapBytesOf([key, value])
+      this.#bytesWithoutTexts += heapBytesOf([key, value])
     }
   }
 
@@ -252,24 +258,26 @@ export class RegistryState {
     const context = contextOf(subject)
     const idContext = this.hasContext(context) ? this.idContextOf(context) : defaultContext
     const qualify = (referenced: string): string => this.qualify(idContext, referenced)
-    const schema = storedSchemaOf(value, { subject, version, idContext, timestamp, qualify })
+    const parsed = storedSchemaOf(value, { subject, version, idContext, timestamp, qualify })
     if (!this.hasContext(context)) this.#setEntry(this.#contexts, context, 'shared ids')
     const before = this.version(subject, version)
     if (
-      before?.id === schema.id &&
-      before.fingerprint === schema.fingerprint &&
-      before.schema === schema.schema &&
-      before.guid === schema.guid
+      before?.id === parsed.id &&
+      before.fingerprint === parsed.fingerprint &&
+      before.schema === parsed.schema &&
+      before.guid === parsed.guid
     ) {
-      Object.assign(before, { deleted: schema.deleted })
+      Object.assign(before, { deleted: parsed.deleted })
       return
     }
     this.#remove(subject, version)
+    const text = this.texts.hold(parsed.schema)
+    const schema = { ...parsed, schema: text, value: { ...value, schema: text } }
     const versions = this.#subjects.get(subject) ?? []
     versions.splice(positionOf(versions, version), 0, schema)
     this.#subjects.set(subject, versions)
     for (const index of this.#indexes) index.add(schema)
-    this.heapBytes += schemaBytes(schema)
+    this.#bytesWithoutTexts += schemaBytes(schema)
     this.#setEntry(this.#lastIds, idContext, Math.max(this.lastId(idContext), schema.id))
   }
 
@@ -281,7 +289,8 @@ export class RegistryState {
     versions.splice(position, 1)
     if (versions.length === 0) this.#subjects.delete(subject)
     for (const index of this.#indexes) index.delete(schema)
-    this.heapBytes -= schemaBytes(schema)
+    this.texts.release(schema.schema)
+    this.#bytesWithoutTexts -= schemaBytes(schema)
   }
 }
 

@@ -103,14 +103,19 @@ export class SchemaStore {
     const { loopBudget, stateBytesMax = Infinity } = this.#options.host
     // Each record is measured by itself, because a later one of the batch may remove it again.
     const scratch = new RegistryState()
+    const textBytes = new Map<string, number>()
     let addedBytes = 0
     for (const record of records) {
       scratch.clear()
       applyRecord(scratch, record)
-      addedBytes += scratch.heapBytes
+      addedBytes += scratch.heapBytes - scratch.texts.heapBytes
+      for (const [hash, bytes] of scratch.texts.sizes()) textBytes.set(hash, bytes)
       await loopBudget.yieldIfSpent()
     }
-    return addedBytes === 0 || (await this.read()).heapBytes + addedBytes <= stateBytesMax
+    if (addedBytes === 0) return true
+    const state = await this.read()
+    for (const [hash, bytes] of textBytes) if (!state.texts.has(hash)) addedBytes += bytes
+    return state.heapBytes + addedBytes <= stateBytesMax
   }
 
   close(): Promise<void> {

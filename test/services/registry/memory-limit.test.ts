@@ -84,6 +84,28 @@ t.test('produced records count too: concurrent ones, compressed ones, and after 
   t.equal((await request('GET', '/subjects')).length, 5)
 })
 
+t.test('a schema counts once, however many subjects have it', async (t) => {
+  const { client, request, restart } = await startSmall(t)
+  const register = (subject: string, n: number) =>
+    request('POST', `/subjects/${subject}/versions`, { schema: schemaOf(n) })
+  for (const n of nine) t.match(await register(`s${n}`, 1), { id: 1 })
+  const copies = nine.map((n) => ({ ...recordOf(10 + n), value: recordOf(1).value }))
+  await client.producer({ lingerMs: 50, batchBytesMax: 500_000 }).sendAll(copies)
+  await restart()
+  t.match(await register('other', 2), { id: 2 })
+})
+
+t.test('a text is held until its last version is removed', async (t) => {
+  const state = new RegistryState()
+  const apply = (n: number, value: string | null): number => {
+    state.apply(parseRecord(recordOf(n).key, value))
+    return state.texts.heapBytes
+  }
+  const bytes = apply(1, recordOf(1).value)
+  t.ok(bytes > 18_000)
+  t.strictSame([apply(2, recordOf(1).value), apply(1, null), apply(2, null)], [bytes, bytes, 0])
+})
+
 t.test('contexts and unknown fields count, and a deeply nested record is malformed', async (t) => {
   const bytesOf = (key: string, value: string): number => {
     const state = new RegistryState()
