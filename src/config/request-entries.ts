@@ -7,6 +7,9 @@ import type { Settings } from './settings.ts'
 /** The estimated heap for one entry, with its row of the response or its state in a waiting fetch. */
 export const entryBytes = 400
 
+/** The entries that the described configs of one resource stand for. A request can still name every topic. */
+export const entriesPerConfigList = 10
+
 /** Enough for a request that names a partition with its own topic, its replicas or the metadata of its offset. */
 const entriesPerPartition = 12
 const entriesMin = 10_000

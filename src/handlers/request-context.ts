@@ -42,6 +42,11 @@ export interface RequestContext {
   /** Returns null unless the memory for responses is short. */
   readonly memoryShortage?: (() => MemoryShortage | null) | undefined
   /**
+   * Counts entries for a response whose rows are much larger than those of the request (config/request-entries.ts).
+   * @throws Refused INVALID_REQUEST if one request may not have as many
+   */
+  readonly chargeEntries: (entries: number) => void
+  /**
    * Whether a fetch may wait with its partitions in memory. If not, it must respond now, and call `delayResponse` if it
    * has no records, or its client would ask again at once.
    */

@@ -7,6 +7,7 @@
  */
 import type { MemoryUses } from '../config/memory-budget.ts'
 import { type EntryLimits, entryBytes } from '../config/request-entries.ts'
+import { checkCount } from '../handlers/request-parts.ts'
 import type { Clock } from '../io/world.ts'
 
 /** A request this small takes less heap than its connection, so it is always admitted. */
@@ -21,7 +22,7 @@ const fits = (entries: number, free: number): boolean => entries <= Math.max(neg
 
 /** The entries of one request, and the budget that they are charged to. */
 export interface Charge {
-  readonly entries: number
+  entries: number
   budget: 'decoded' | 'waiting'
 }
 
@@ -72,6 +73,13 @@ export class DecodedRequests {
   charge(entries: number): Charge {
     this.#used.decoded += entries
     return { entries, budget: 'decoded' }
+  }
+
+  /** @throws Refused INVALID_REQUEST */
+  increase(charge: Charge, entries: number): void {
+    checkCount(entries, 'entries in its response', this.#limits().request)
+    charge.entries += entries
+    this.#used[charge.budget] += entries
   }
 
   release({ entries, budget }: Charge): void {

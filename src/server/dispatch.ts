@@ -152,6 +152,7 @@ export class Dispatch {
       quota: meter ?? noQuota,
       reserve: caller.reserve,
       memoryShortage: caller.memoryShortage,
+      chargeEntries: (entries) => decoded.increase(charge, entries),
       admitWait: () => decoded.moveToWaiting(charge),
       delayResponse: (maxWaitMs) => {
         delayMs = maxWaitMs

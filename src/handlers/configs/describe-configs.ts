@@ -1,13 +1,14 @@
 /** DescribeConfigs. Topics, brokers and groups have settings; Kafka's other resources have none here. */
 
 import { Refused } from '../../base/errors.ts'
+import { entriesPerConfigList } from '../../config/request-entries.ts'
 import { initialPartitionsConfig } from '../../config/topic-table.ts'
 import { DescribeConfigs } from '../../protocol/apis/describe-configs.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { topicNameFault } from '../../protocol/topic-name.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import type { ClientSoftware } from '../request-context.ts'
-import { catchRefused, checkCount, checkRepeats } from '../request-parts.ts'
+import { catchRefused, checkRepeats } from '../request-parts.ts'
 import { describeConfigsAccess } from './access.ts'
 import {
   type ConfigEntry,
@@ -25,17 +26,12 @@ import { brokerNameOf, isWithoutSettings, resourceType } from './config-resource
 type RequestedResource = RequestOf<typeof DescribeConfigs>['resources'][number]
 type ResourceResult = ResponseInput<typeof DescribeConfigs>['results'][number]
 
-/**
- * The most resources that one request may name. The limit bounds the response size: even a group that does not exist is
- * answered with a full list of configs.
- */
-const resourcesMax = 100_000
-
 export const describeConfigsHandler = handler(
   DescribeConfigs,
   describeConfigsAccess,
   async (request, context) => {
-    checkCount(request.resources.length, 'resources', resourcesMax)
+    // Even a group that does not exist gets a full list of configs.
+    context.chargeEntries(entriesPerConfigList * request.resources.length)
     checkRepeats(request.resources.map(({ resourceType, resourceName }) => `${resourceType} ${resourceName}`))
     const results = request.resources.map((requested) => {
       const { resourceType, resourceName } = requested

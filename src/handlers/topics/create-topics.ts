@@ -6,6 +6,7 @@ import type { Broker } from '../../broker/broker.ts'
 import type { TopicToCreate } from '../../broker/controller/controller.ts'
 import { defaultTopic, reservedNameRefusal } from '../../broker/controller/new-topic.ts'
 import { hasMachine } from '../../broker/partitions/internal-topics.ts'
+import { entriesPerConfigList } from '../../config/request-entries.ts'
 import { topicConfigOf } from '../../config/topic-settings.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import { CreateTopics } from '../../protocol/apis/create-topics.ts'
@@ -23,6 +24,7 @@ type RequestedTopic = Request['topics'][number]
 type TopicResult = ResponseInput<typeof CreateTopics>['topics'][number]
 
 export const createTopicsHandler = handler(CreateTopics, createTopicsAccess, async (request, context) => {
+  context.chargeEntries(entriesPerConfigList * request.topics.length)
   const topics = distinct(request.topics, ({ name }) => name).map(({ part: topic, isRepeated }) =>
     catchRefused(
       () => {

@@ -17,7 +17,7 @@ import { topicNameFault } from '../../protocol/topic-name.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { brokersOf, lacksListener, listedController } from '../listed-brokers.ts'
 import { partitionState } from '../partition-state.ts'
-import { distinct } from '../request-parts.ts'
+import { distinct, mapBounded } from '../request-parts.ts'
 import { clusterOperations, operationsOmitted, topicOperations } from '../security/authorized-operations.ts'
 import { isRequestedById, metadataAccess } from './access.ts'
 import { isRefusedTopic } from './refused-topics.ts'
@@ -42,7 +42,7 @@ export const metadataHandler = handler(
     await whenTopicsReady(broker, isForAll ? null : namesOf(broker, named))
     const topics = isForAll
       ? [...broker.image.topics.all()].map((topic) => describe(context, topic, operations))
-      : await Promise.all(named.map((topic) => findOrCreate(topic, request, context, operations)))
+      : await mapBounded(named, (topic) => findOrCreate(topic, request, context, operations))
     return {
       brokers: brokersOf(context, isForAll ? 'all topics' : named.length > 0 ? 'named topics' : 'no topics'),
       clusterId: broker.clusterId,
