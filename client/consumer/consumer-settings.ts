@@ -82,8 +82,10 @@ export interface ConsumerOptions extends HandlerOptions {
    */
   readonly groupInstanceId?: string
   /**
-   * Where to start without a committed offset: 'beginning', 'end', an offset or `{ timestamp }`. Defaults to
-   * 'beginning' with a `groupId`, and to 'end' without one.
+   * Where to start: 'beginning', 'end', an offset or `{ timestamp }`. Defaults to 'beginning' with a `groupId`, and to
+   * 'end' without one. For a group it applies only to the first start, when the group has no offset in any topic.
+   * Afterwards a partition without an offset is read from its beginning, also in a topic that is new to the group. A start
+   * other than 'beginning' is committed before the partition's first record is delivered, even without `autoCommit`.
    */
   readonly from?: Position
   /**
@@ -270,6 +272,10 @@ export function consumerSettingsOf(
     throw invalid('order', "'partition' or 'key'", settings.order)
   checkHandlerSettings(settings, (topic) => isSubscribed(settings, topic))
   return settings
+}
+
+export function fromOf({ from, extension }: ConsumerSettings, topic: string): Position {
+  return extension?.fromOf?.(topic) ?? from
 }
 
 export function isSubscribed(

@@ -330,8 +330,8 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
    * may be called during a rebalance.
    *
    * A partition that is still assigned after a rebalance stays paused, and keeps an unused seek and the end that
-   * `stopAtEnd` found. One that was revoked in between otherwise continues at its committed offset, or else where it
-   * started.
+   * `stopAtEnd` found. One that was revoked in between otherwise continues at its committed offset, or else at its
+   * beginning.
    * @throws InvalidArgument when the partition is not assigned to this consumer
    */
   seek(partition: TopicPartition, position: Position): void {
@@ -592,7 +592,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
     else this.#committer.start()
     if (this.#member !== null) {
       if (!this.#hasStarted) this.#warnOfIdleMembers()
-      this.#membership ??= this.#member.run().finally(() => {
+      this.#membership ??= this.#join(this.#member).finally(() => {
         this.#membership = null
       })
     } else if (!this.#hasStarted) {
@@ -601,10 +601,20 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
     this.#hasStarted = true
   }
 
+  /** Never rejects. */
+  #join(member: Member): Promise<void> {
+    const joined = this.#delivery.firstStart?.lookUp().then(
+      () => member.run(),
+      (cause: unknown) => this.#delivery.failed(asKafkaError(cause)),
+    )
+    return joined ?? member.run()
+  }
+
   async #assignFixedPartitions(): Promise<void> {
     const { assignments } = this.#settings
     const assign = (partitions: readonly TopicPartition[]) => this.#delivery.partitionsAssigned(partitions)
     try {
+      if (this.#delivery.firstStart !== null) await this.#delivery.firstStart.lookUp()
       if (assignments !== null && assignments !== undefined) await assign(assignments)
       else await followPartitions(this.#cluster.within(this.#scope), this.#settings, assign)
     } catch (cause) {

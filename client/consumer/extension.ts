@@ -2,6 +2,7 @@
 import type { Codec } from '../../src/records/codecs.ts'
 import type { KafkaError } from '../base/errors.ts'
 import type { TopicPartition } from '../base/partition.ts'
+import type { KnownStarts } from './first-start.ts'
 import type { PartitionReader } from './partition-reader.ts'
 
 /** Takes records from the partitions and has them processed. */
@@ -47,8 +48,12 @@ export interface Generation {
 export interface ConsumerExtension {
   /** Replace the `assignors` of the settings, unless there are none. */
   readonly assignors?: readonly CustomAssignor[]
+  /** Shared with the consumers that this one replaces after a crash, so that a restart is not a first start. */
+  readonly knownStarts?: KnownStarts
   /** Whether to read a partition that the leader has assigned. */
   accepts?(partition: TopicPartition): boolean
+  /** Replaces `from` for the group's first start in a topic, and for a position beyond the end of its log. */
+  fromOf?(topic: string): 'beginning' | 'end' | undefined
   /** A function that decompresses instead of the built-in codec, if any. */
   decompressorOf?(codec: Codec): ((bytes: Buffer) => Promise<Buffer>) | undefined
   /** The member is about to give up partitions or to join again. */

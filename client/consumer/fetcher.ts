@@ -19,10 +19,11 @@ import type { ConsumerExtension } from './extension.ts'
 import { FetchBudget, type FetchLimits } from './fetch-budget.ts'
 import { leaderEpochOf, type PartitionFetchResponse } from './fetch-request.ts'
 import { type FetchResult, FetchSession } from './fetch-session.ts'
+import type { FirstStart } from './first-start.ts'
 import { isOfDeletedTopic, type PartitionReader } from './partition-reader.ts'
 import { PositionResets } from './position-resets.ts'
 import { ReadReplicas } from './read-replicas.ts'
-import { findStartPositions } from './start-positions.ts'
+import { findStartPositions, type StartPosition } from './start-positions.ts'
 import { findTruncations } from './truncation.ts'
 
 export interface FetcherListener {
@@ -48,6 +49,7 @@ export class Fetcher {
   readonly #purpose: ConnectionPurpose
   readonly #scope: CancellationScope
   readonly #listener: FetcherListener
+  readonly #firstStart: FirstStart | null
   readonly #task: ScheduledTask
   readonly #resets: PositionResets
   readonly #readReplicas: ReadReplicas
@@ -76,7 +78,9 @@ export class Fetcher {
     purpose: ConnectionPurpose,
     scope: CancellationScope,
     listener: FetcherListener,
+    firstStart: FirstStart | null = null,
   ) {
+    this.#firstStart = firstStart
     this.#purpose = purpose
     this.#cluster = cluster
     this.#settings = settings
@@ -493,14 +497,16 @@ export class Fetcher {
         await mapConcurrently(readers, async (reader) => {
           if (reader.managed !== undefined) reader.start = await reader.managed.restore()
         })
-      for (const found of await findStartPositions(this.#cluster, this.#settings, readers)) {
-        const { reader, offset, leaderEpoch, isCommitted, isBeyondEnd } = found
-        if (reader.version !== versions.get(reader)) continue
-        if (isCommitted) reader.markCommitted(offset)
-        if (isBeyondEnd) this.#resets.outOfRange(reader, offset, 'OFFSET_OUT_OF_RANGE')
-        else reader.startAt(offset, leaderEpoch)
-      }
-      this.#listener.recordsFetched()
+      const first = this.#firstStart
+      const defaultOf = (reader: PartitionReader) => first?.positionOf(reader) ?? 'beginning'
+      const isCurrent = ({ reader }: StartPosition): boolean => reader.version === versions.get(reader)
+      const found = (await findStartPositions(this.#cluster, this.#settings, readers, defaultOf)).filter(
+        isCurrent,
+      )
+      const toCommit = new Set(found.filter((start) => first?.needsCommit(start)))
+      this.#place(found.filter((start) => !toCommit.has(start)))
+      if (toCommit.size > 0 && (await first?.commit([...toCommit])))
+        this.#place([...toCommit].filter(isCurrent))
     } catch (cause) {
       const error = asKafkaError(cause)
       const isMissing = error.code.startsWith('UNKNOWN_TOPIC')
@@ -516,5 +522,16 @@ export class Fetcher {
       for (const reader of wanted) this.#finding.delete(reader)
       this.wake()
     }
+  }
+
+  #place(starts: readonly StartPosition[]): void {
+    for (const { reader, offset, leaderEpoch, isCommitted, isBeyondEnd } of starts) {
+      if (isCommitted) reader.markCommitted(offset)
+      if (reader.committed >= 0) this.#firstStart?.forget(reader)
+      if (isBeyondEnd) this.#resets.outOfRange(reader, offset, 'OFFSET_OUT_OF_RANGE')
+      else reader.startAt(offset, leaderEpoch)
+    }
+    this.#listener.recordsFetched()
+    this.wake()
   }
 }

@@ -67,13 +67,20 @@ export async function committedOffsets(
   partitions: readonly TopicPartition[] | null,
   requireStable = true,
 ): Promise<CommittedOffset[]> {
-  return (await storedOffsets(cluster, groupId, partitions, requireStable)).filter(
-    ({ offset }) => offset >= 0,
-  )
+  return (await fetchOffsets(cluster, groupId, partitions, requireStable)).filter(({ offset }) => offset >= 0)
 }
 
 /** Like `committedOffsets`, but includes the -2 that kafkajs stores for the beginning of a partition. */
-export function storedOffsets(
+export async function storedOffsets(...args: Parameters<typeof fetchOffsets>): Promise<CommittedOffset[]> {
+  return (await fetchOffsets(...args)).filter(({ offset }) => offset !== -1)
+}
+
+/**
+ * A partition without an offset has -1. Without `partitions`, it is listed only if that value was stored, as kafkajs does
+ * to clear an offset.
+ * @throws KafkaError
+ */
+export function fetchOffsets(
   cluster: Cluster,
   groupId: string,
   partitions: readonly TopicPartition[] | null,
@@ -94,11 +101,10 @@ export function storedOffsets(
     const group = response.groups[0] ?? response
     expectNoError(group.errorCode, `group ${groupId}`)
     return group.topics.flatMap(({ name, partitions: rows }) =>
-      rows.flatMap((row) => {
+      rows.map((row) => {
         expectNoError(row.errorCode, `partition ${name}-${row.partitionIndex}`)
-        if (row.committedOffset === -1) return []
         const { partitionIndex: partition, committedOffset: offset, committedLeaderEpoch: leaderEpoch } = row
-        return [{ topic: name, partition, offset, leaderEpoch, metadata: row.metadata }]
+        return { topic: name, partition, offset, leaderEpoch, metadata: row.metadata }
       }),
     )
   })

@@ -28,6 +28,7 @@ import {
 import { renewOffsets } from './offset-renewal.ts'
 import { isOfDeletedTopic, type PartitionReader } from './partition-reader.ts'
 import type { RevokedReaders } from './revoked-readers.ts'
+import type { StartPosition } from './start-positions.ts'
 
 export interface UncommittedOffsets {
   readonly claim: CommitClaim
@@ -196,10 +197,8 @@ export class OffsetCommitter {
    */
   async #commitProcessed(): Promise<void> {
     if (!this.#settings.autoCommit) return
-    const commit = () => this.#track(this.#commitProgress(this.#processed()))
     try {
-      // Commit outside the active span, which belongs to whichever call started the consumer.
-      await (this.#cluster.telemetry.instruments?.detached(commit) ?? commit())
+      await this.#detached(() => this.#commitProgress(this.#processed()))
     } catch (cause) {
       if (this.#scope.isCancelled) return
       const { code, message } = asKafkaError(cause)
@@ -208,6 +207,22 @@ export class OffsetCommitter {
         `consumer: could not commit offsets, and will try again with the next commit: ${message}`,
       )
     }
+  }
+
+  /**
+   * Commits where partitions without a committed offset start, unless the application has committed there meanwhile.
+   * @throws KafkaError
+   */
+  commitStarts(starts: readonly StartPosition[]): Promise<void> {
+    const checkpoints = starts
+      .filter(({ reader }) => (this.#history.floorOf(reader)?.state ?? 'inDoubt') === 'inDoubt')
+      .map(({ reader, offset, leaderEpoch }) => this.#checkpoint(reader, offset, leaderEpoch))
+    return this.#detached(() => this.#commit(checkpoints))
+  }
+
+  /** Commits outside the active span, which belongs to whichever call started the consumer. */
+  #detached(commit: () => Promise<void>): Promise<void> {
+    return this.#track(this.#cluster.telemetry.instruments?.detached(commit) ?? commit())
   }
 
   /**

@@ -62,10 +62,8 @@ export class PartitionReader {
   readonly firstStart: Position | 'committed'
   /** Where to start; null once `position` is known. */
   start: Position | 'committed' | null
-  /** Where `start` is 'committed' and the group has committed nothing; null: at the consumer's `from`. */
+  /** Where `start` is 'committed' and the group has committed nothing; null: where `FirstStart` says, else at the beginning. */
   uncommittedStart: Position | null = null
-  /** Replaces the consumer's `offsetReset` when the position is out of range. */
-  offsetReset: 'earliest' | 'latest' | null = null
   /** The offset that `start` stood for; null until it is known. */
   startedAt: number | null = null
   /** The target of the application's `seek`, until a record is delivered from there. */
@@ -219,15 +217,6 @@ export class PartitionReader {
   /** A record was delivered, so a rebalance no longer returns to the target of the application's seek. */
   endSeek(): void {
     this.soughtTo = null
-  }
-
-  /**
-   * Replaces the consumer's `from` and `offsetReset` for this partition.
-   * @param knownEnd where 'end' was when the application first asked for it
-   */
-  defaultTo(from: 'beginning' | 'end', knownEnd: Position | null): void {
-    this.offsetReset = from === 'beginning' ? 'earliest' : 'latest'
-    this.uncommittedStart = from === 'beginning' ? from : (this.uncommittedStart ?? knownEnd)
   }
 
   markCommitted(offset: number): void {

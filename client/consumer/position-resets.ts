@@ -3,7 +3,7 @@ import { channels } from '../base/diagnostics.ts'
 import { asKafkaError, type KafkaError, LogTruncated, NoOffset, type Truncation } from '../base/errors.ts'
 import type { Position } from '../base/offsets.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import type { ConsumerSettings } from './consumer-settings.ts'
+import { type ConsumerSettings, fromOf } from './consumer-settings.ts'
 import { listOffsets } from './list-offsets.ts'
 import { isOfDeletedTopic, type PartitionReader } from './partition-reader.ts'
 
@@ -81,8 +81,9 @@ export class PositionResets {
 
   #offsetResetOf(reader: PartitionReader, isBelowLogStart: boolean): ConsumerSettings['offsetReset'] {
     const { hasOffsetReset, offsetReset } = this.#settings
-    if (reader.offsetReset !== null) return isBelowLogStart ? 'earliest' : reader.offsetReset
-    return isBelowLogStart && !hasOffsetReset ? 'earliest' : offsetReset
+    if (hasOffsetReset) return offsetReset
+    if (isBelowLogStart) return 'earliest'
+    return fromOf(this.#settings, reader.topic) === 'end' ? 'latest' : offsetReset
   }
 
   /** Continues from the position that `offsetReset` names, because `offset` is outside the log. */

@@ -15,6 +15,7 @@ import { drainTimeOf } from '../handlers/handler-settings.ts'
 import type { ConsumerSettings, RebalanceHooks } from './consumer-settings.ts'
 import type { Dispatch } from './extension.ts'
 import { Fetcher, type FetcherListener } from './fetcher.ts'
+import { FirstStart } from './first-start.ts'
 import type { GroupMembership } from './group-offsets.ts'
 import { releaseStates, type StateHost } from './managed-state.ts'
 import type { MemberListener } from './member.ts'
@@ -34,11 +35,14 @@ export interface ItemSource<T> {
 }
 
 const turnMsMax = 100
+/** How long a rebalance or a close waits for the commit of a first start. */
+const startsMsMax = 5_000
 
 export class RecordDelivery implements FetcherListener, MemberListener, Progress {
   readonly fetcher: Fetcher
   readonly committer: OffsetCommitter
   readonly revoked: RevokedReaders
+  readonly firstStart: FirstStart | null
   isClosing = false
   /** Shared with the readers. */
   readonly #session = { isExpired: false }
@@ -59,8 +63,6 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
   readonly #handedOver = (): void => void this.#handOvers--
   /** null unless the consumer runs a handler. */
   #dispatcher: Dispatch | null = null
-  /** The number of partitions that each topic had when the consumer first read it. */
-  readonly #firstCounts = new Map<string, number>()
   #hasAssignment = false
   /** The application's `assigned` hook is running. No records are delivered until it has completed. */
   #isAssigning = false
@@ -87,8 +89,9 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
     this.#settings = settings
     this.#scope = scope
     this.#repeats = new RepeatWatch(cluster.settings.logger)
-    this.fetcher = new Fetcher(cluster.within(scope), settings, purpose, scope, this)
     this.committer = new OffsetCommitter(cluster, settings, scope, this, membership)
+    this.firstStart = FirstStart.of(cluster.within(scope), settings, this.committer)
+    this.fetcher = new Fetcher(cluster.within(scope), settings, purpose, scope, this, this.firstStart)
     this.revoked = new RevokedReaders(cluster.metadata, settings)
     this.#stateHost = {
       cluster: cluster.within(scope),
@@ -344,7 +347,8 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
     for (const reader of this.readers) {
       if (before.has(reader.name)) continue
       reader.managed = reader.restored?.manage?.(reader, this.#stateHost)
-      this.#checkIsNewPartition(reader)
+      // All records of a partition that is added later are new. A group leaves this decision to `FirstStart`.
+      if (groupId === null && this.#hasAssignment && typeof start !== 'object') reader.seek('beginning')
       this.committer.partitionAssigned(reader)
     }
     if (groupId !== null && channels.assigned.hasSubscribers) {
@@ -356,21 +360,6 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
     this.wake()
   }
 
-  /**
-   * A partition that is added while the consumer reads its topic is read from its beginning: all its records are new.
-   */
-  #checkIsNewPartition(reader: PartitionReader): void {
-    const count =
-      this.#firstCounts.get(reader.topic) ??
-      this.#cluster.metadata.lastKnownTopic(reader.topic)?.partitions.length
-    if (count === undefined) return
-    this.#firstCounts.set(reader.topic, count)
-    const { from, assignments } = this.#settings
-    if (reader.partition < count || typeof from === 'object' || assignments !== null) return
-    if (reader.start === 'committed') reader.uncommittedStart ??= 'beginning'
-    else if (reader.soughtTo === null) reader.seek('beginning')
-  }
-
   async partitionsRevoked(partitions: readonly TopicPartition[], isLost: boolean): Promise<void> {
     const names = new Set(partitions.map(partitionName))
     const revoked = this.readers.filter((reader) => names.has(reader.name))
@@ -379,8 +368,9 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
       reader.isLost ||= isLost
     }
     const { rebalanceTimeoutMs } = this.#settings
+    this.#dispatcher?.abortLost()
+    if (this.firstStart !== null) await this.#waitForStarts(revoked, rebalanceTimeoutMs / 2)
     if (this.#dispatcher !== null) {
-      this.#dispatcher.abortLost()
       await this.#dispatcher.drain(revoked, drainTimeOf(rebalanceTimeoutMs))
     } else if (this.#current !== null && revoked.includes(this.#current)) {
       await this.#waitForLoop(
@@ -405,6 +395,7 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
 
   /** Waits for the records in progress before the consumer closes. Never rejects. */
   async drain(timeoutMs: number): Promise<void> {
+    if (this.firstStart !== null) await this.#waitForStarts(this.readers, timeoutMs / 2)
     if (this.#dispatcher !== null) return this.#dispatcher.drain(this.readers, timeoutMs)
     if (this.#current === null) return
     await this.#waitForLoop(
@@ -443,6 +434,18 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
   #failFinally(error: KafkaError): void {
     if (this.#dispatcher === null) this.failed(error)
     else this.#dispatcher.fail(error)
+  }
+
+  /** A member that has joined after the group's first commit would read these partitions from their beginning. */
+  async #waitForStarts(readers: readonly PartitionReader[], timeoutMs: number): Promise<void> {
+    const { clock } = this.#cluster
+    const deadline = clock.monotonic() + Math.min(timeoutMs, startsMsMax)
+    while (readers.some((reader) => this.firstStart?.isPending(reader))) {
+      const leftMs = deadline - clock.monotonic()
+      if (leftMs <= 0 || this.#scope.isCancelled) return
+      const changed = new Promise<void>((resolve) => this.#wakeCallbacks.push(resolve))
+      await this.#scope.withTimeout(changed, leftMs, 'first start').catch(() => {})
+    }
   }
 
   async #waitForLoop(timeoutMs: number, warning: string): Promise<void> {

@@ -72,9 +72,6 @@ export class RevokedReaders {
     reader.isPaused = former.isPaused
     if (isOfDeletedTopic(former, this.#metadata)) return
     if (former.soughtTo !== null) reader.seekForApplication(former.soughtTo)
-    // Looking up the end again would skip the records that have arrived since.
-    else if (this.#settings.from !== 'beginning')
-      reader.uncommittedStart = former.startedAt ?? former.uncommittedStart
     reader.stopAt = former.stopAt
   }
 }

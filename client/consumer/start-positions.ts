@@ -1,4 +1,4 @@
-/** Looks up where to start in each partition: at the committed offset, else at `from`. */
+/** Looks up where to start in each partition. */
 
 import { NoOffset } from '../base/errors.ts'
 import type { Isolation, Position } from '../base/offsets.ts'
@@ -23,14 +23,16 @@ export interface StartPosition extends ReaderOffset {
 
 /**
  * With `stopAtEnd`, also sets `stopAt` of the readers that have none.
+ * @param defaultOf where a group starts without a committed offset
  * @throws KafkaError
  */
 export async function findStartPositions(
   cluster: Cluster,
   settings: ConsumerSettings,
   readers: readonly PartitionReader[],
+  defaultOf: (reader: PartitionReader) => Position,
 ): Promise<StartPosition[]> {
-  const { from, groupId, isolation, stopAtEnd } = settings
+  const { groupId, isolation, stopAtEnd } = settings
   const endless = stopAtEnd ? readers.filter(({ stopAt }) => stopAt === Infinity) : []
   const ends = endless.length > 0 ? await offsetsOf(cluster, endless, () => 'end', isolation) : []
   for (const end of ends) end.reader.stopAt = end.offset
@@ -43,8 +45,10 @@ export async function findStartPositions(
   const others = await offsetsOf(
     cluster,
     readers.filter((reader) => !hasCommit.has(reader)),
-    ({ start, uncommittedStart }) =>
-      start === 'committed' || start === null ? (uncommittedStart ?? from) : start,
+    (reader) => {
+      const { start, uncommittedStart } = reader
+      return start === 'committed' || start === null ? (uncommittedStart ?? defaultOf(reader)) : start
+    },
     isolation,
   )
   const earlierEnds = await findEarlierEnds(cluster, [...committed, ...others])

@@ -7,12 +7,13 @@
  */
 import { messageOf } from '../../src/base/errors.ts'
 import type { Timer } from '../base/transport.ts'
+import type { KnownStarts } from '../consumer/first-start.ts'
 import { describeGroups } from './admin-groups.ts'
 import { PartitionAssigners } from './assigners.ts'
 import { check, fieldsOf } from './error-mapping.ts'
 import { consumerEvents } from './events.ts'
 import type { FactoryArguments, MembershipLookup } from './kafka.ts'
-import { Membership, type StartOffset, toConsumerOptions } from './membership.ts'
+import { Membership, toConsumerOptions } from './membership.ts'
 import { type GroupPosition, parsePartition, toGroupPosition, toOffsetToCommit } from './offsets.ts'
 import type { Ending } from './runner.ts'
 import { Subscriptions } from './subscriptions.ts'
@@ -21,7 +22,7 @@ import type * as api from './types.ts'
 /** The application's request to run. It outlasts crashes, until the application calls `stop`, or `run` again. */
 interface Intent {
   readonly runConfig: api.ConsumerRunConfig
-  readonly startOffsets: Map<string, StartOffset>
+  readonly knownStarts: KnownStarts
   restart?: Timer
 }
 
@@ -182,7 +183,7 @@ export function createConsumer(args: FactoryArguments<api.ConsumerConfig>): api.
     },
     async run(runConfig = {}) {
       if (isRunning()) return logger.warn('The consumer is already running', { groupId })
-      const own = { runConfig, startOffsets: new Map() }
+      const own = { runConfig, knownStarts: { offsets: null } }
       setIntent(own)
       await start(own)
     },

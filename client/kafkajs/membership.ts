@@ -12,8 +12,9 @@ import { withoutUndefined } from '../base/settings.ts'
 import { Consumer } from '../consumer/consumer.ts'
 import { type ConsumerOptions, consumerSettingsOf } from '../consumer/consumer-settings.ts'
 import type { ConsumerExtension, CustomAssignor, Generation } from '../consumer/extension.ts'
+import type { KnownStarts } from '../consumer/first-start.ts'
 import type { GroupMembership, TopicIds } from '../consumer/group-offsets.ts'
-import { isOfDeletedTopic, type PartitionReader } from '../consumer/partition-reader.ts'
+import type { PartitionReader } from '../consumer/partition-reader.ts'
 import type { RecordDelivery } from '../consumer/record-delivery.ts'
 import { partitionsByTopic } from '../consumer/subscription.ts'
 import { Producer } from '../producer/producer.ts'
@@ -28,12 +29,6 @@ import { type Ending, Runner, type RunnerOwner } from './runner.ts'
 import type { Session } from './session.ts'
 import type { Start, Subscriptions } from './subscriptions.ts'
 import type { Assigner, ConsumerConfig, ConsumerRunConfig, Logger, TopicPartitions } from './types.ts'
-
-export interface StartOffset {
-  readonly topic: string
-  readonly topicId: string | null
-  readonly position: Position
-}
 
 export interface MembershipOptions {
   readonly config: ConsumerConfig
@@ -50,11 +45,7 @@ export interface MembershipOptions {
    * a stop before the first join. kafkajs, whose timing differs, may or may not have completed them by then.
    */
   readonly rewinds: Map<string, GroupPosition>
-  /**
-   * The offsets at which earlier runs started, by partition name. Looking up the end again after a crash would skip the
-   * message that caused it.
-   */
-  readonly startOffsets: Map<string, StartOffset>
+  readonly knownStarts: KnownStarts
   readonly onCrash: (error: unknown) => void
 }
 
@@ -86,8 +77,6 @@ export function toConsumerOptions(config: ConsumerConfig): ConsumerOptions {
       config.maxPollInterval ?? Math.max(300_000, classic ? classic.sessionTimeoutMs : 0),
     ),
     autoCommit: false,
-    // For re-created topics, whose messages are all newer than the subscription. `fromBeginning` decides other resets.
-    offsetReset: 'earliest',
     isolation: config.readUncommitted ? 'read_uncommitted' : 'read_committed',
     rack: String(config.rackId ?? ''),
     fetchBytesMin: minBytes,
@@ -116,6 +105,7 @@ export class Membership implements ConsumerExtension, RunnerOwner {
   readonly session: Session
   readonly logger: Logger
   readonly assignors: readonly CustomAssignor[]
+  readonly knownStarts: KnownStarts
   /** Resolves when the member has joined and knows where it starts, or has ended before. */
   readonly ready: Promise<void>
   readonly #options: MembershipOptions
@@ -136,6 +126,7 @@ export class Membership implements ConsumerExtension, RunnerOwner {
   constructor(options: MembershipOptions) {
     this.#options = options
     this.session = options.session
+    this.knownStarts = options.knownStarts
     this.logger = options.logger.namespace('Runner')
     this.assignors = options.assigners.map((assigner) => this.#toAssignor(assigner))
     this.ready = new Promise((resolve) => {
@@ -236,11 +227,6 @@ export class Membership implements ConsumerExtension, RunnerOwner {
     if (this.#started !== null) {
       const { runner, consumer } = this.#started
       await runner.drain(runner.busyReaders, rebalanceMsOf(this.#options.config))
-      // A restart uses these offsets only for partitions without a committed offset.
-      for (const { name, topic, topicId, startedAt, uncommittedStart } of this.#readers) {
-        const position = uncommittedStart === 'beginning' ? (startedAt ?? 'beginning') : startedAt
-        if (position !== null) this.#options.startOffsets.set(name, { topic, topicId, position })
-      }
       await consumer.close({ timeoutMs: 5_000 })
     }
     if (keepsSeeks) this.#keepSeeks()
@@ -372,6 +358,10 @@ export class Membership implements ConsumerExtension, RunnerOwner {
     return factory && ((bytes) => factory().decompress(bytes))
   }
 
+  fromOf(topic: string): Start | undefined {
+    return this.#topics.get(topic)
+  }
+
   accepts({ topic }: TopicPartition): boolean {
     return this.#topics.has(topic)
   }
@@ -456,24 +446,16 @@ export class Membership implements ConsumerExtension, RunnerOwner {
     return this.#readers.find((reader) => reader.topic === topic && reader.partition === partition)
   }
 
-  /** Applies `fromBeginning`, pauses and pending seeks to newly assigned partitions, before their first request. */
+  /** Applies pauses and pending seeks to newly assigned partitions, before their first request. */
   #prepare(added: readonly TopicPartition[]): void {
     const names = new Set(added.map(partitionName))
     this.#started?.delivery.setPaused(this.#readers, (reader) => this.#paused.has(reader))
     for (const reader of this.#readers.filter(({ name }) => names.has(name))) {
       this.#options.everAssigned.add(reader.name)
-      reader.defaultTo(this.#topics.get(reader.topic) ?? 'end', this.#earlierStart(reader))
       const position = this.#seeks.get(reader.name)
       this.#seeks.delete(reader.name)
       if (position !== undefined) reader.seekForApplication(this.#positionOf(reader, position))
     }
-  }
-
-  #earlierStart({ name }: PartitionReader): Position | null {
-    const start = this.#options.startOffsets.get(name)
-    const { cluster } = this.session
-    if (start === undefined || cluster === null) return null
-    return isOfDeletedTopic(start, cluster.metadata) ? 'beginning' : start.position
   }
 
   #toAssignor(assigner: Assigner): CustomAssignor {

@@ -7,6 +7,7 @@ import { kafkaJars } from '../../support/java.ts'
 import { startApacheKafka } from '../../support/kafka.ts'
 import { consumerProtocol, quickGroups } from './consumer-protocol.ts'
 import { createContext } from './context.ts'
+import { defaults } from './defaults.ts'
 import { handlers } from './handlers.ts'
 import { shareGroups } from './share-groups.ts'
 
@@ -26,6 +27,7 @@ t.test('the client with Apache Kafka', { skip: kafkaJars.skip }, async (t) => {
   const address = process.env.LOGRAFT_TEST_BOOTSTRAP ?? (await startApacheKafka(t, 'PLAINTEXT', settings))
   const context = createContext(address)
   await t.test('the consumer protocol', (t) => consumerProtocol(t, context))
+  await t.test('defaults', (t) => defaults(t, context))
   await t.test('handlers', (t) => handlers(t, context, 'consumer'))
   await t.test('handlers with the classic protocol', (t) => handlers(t, context, 'classic'))
   await t.test('share groups', (t) => shareGroups(t, context))

@@ -114,7 +114,7 @@ t.test('a seek in a re-created topic is committed', async (t) => {
 
 t.test('lost responses store at most as many duplicates as there are retries', async (t) => {
   const topic = await create('duplicates', 1, [])
-  const retrying = kafka.producer({ retry: { retries: 2, initialRetryTime: 5000 } })
+  const retrying = kafka.producer({ idempotent: false, retry: { retries: 2, initialRetryTime: 5000 } })
   clients.push(retrying)
   await retrying.connect()
   const fault = cluster.faults.dropResponses({ api: 'Produce' })

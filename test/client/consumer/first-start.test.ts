@@ -1,0 +1,208 @@
+// @slow
+/** `from: 'end'` applies to a group's first start, however its members race, crash and change. */
+import t from 'tap'
+import type { ConsumerOptions } from '../../../client/client.ts'
+import { type Stage, simulated } from '../simulated.ts'
+
+const topics = [
+  { name: 'jobs', partitions: 2 },
+  { name: 'mails', partitions: 1 },
+]
+
+function groupOn(stage: Stage, protocol: ConsumerOptions) {
+  /** 'TOPIC-PARTITION@OFFSET' of each delivery. */
+  const seen: string[] = []
+  return {
+    seen,
+    join: (name: string, options: ConsumerOptions = {}) =>
+      stage.start(name, () => {
+        const consumer = stage
+          .connect(name)
+          .consumer({ topics: ['jobs'], groupId: 'g', from: 'end', ...protocol, ...options })
+        void (async () => {
+          for await (const { topic, partition, offset } of consumer)
+            seen.push(`${topic}-${partition}@${offset}`)
+        })()
+        return consumer
+      }),
+    committed: async () =>
+      (await stage.client.admin().committedOffsets('g'))
+        .map(({ partition, offset }) => `${partition}@${offset}`)
+        .sort(),
+    /** Holds up a member's requests until `undo`. */
+    hold: (clientId: string, api: 'OffsetCommit' | 'OffsetFetch' | 'ListOffsets') =>
+      stage.cluster.faults.failRequests({
+        ...{ api, clientId },
+        error: api === 'ListOffsets' ? 'LEADER_NOT_AVAILABLE' : 'COORDINATOR_LOAD_IN_PROGRESS',
+      }),
+  }
+}
+
+for (const protocol of [{}, { groupProtocol: 'consumer' }] as const) {
+  const test = (title: string, scenario: (stage: Stage & ReturnType<typeof groupOn>) => Promise<string[]>) =>
+    t.test(`${title} ${JSON.stringify(protocol)}`, async (t) => {
+      const settings = { 'group.initial.rebalance.delay.ms': 3_000 }
+      await simulated({ topics, settings, summary: false }, async (stage) => {
+        await stage.send(2, 2)
+        const group = groupOn(stage, protocol)
+        const expected = await scenario({ ...stage, ...group })
+        await stage.sleep('1m')
+        t.same(group.seen.toSorted(), expected)
+      })
+    })
+
+  test('a record that is sent while the member joins is delivered', async ({ join, send, sleep }) => {
+    await join('a')
+    await sleep('1s')
+    await send(1)
+    return ['jobs-0@1']
+  })
+
+  test('nothing is delivered before the start is committed', async ({ join, hold, send, sleep, seen }) => {
+    const commits = hold('a', 'OffsetCommit')
+    await join('a', { autoCommit: false })
+    await sleep('5s')
+    await send(2, 2)
+    await sleep('5s')
+    t.same(seen, [])
+    commits.undo()
+    return ['jobs-0@1', 'jobs-1@1']
+  })
+
+  test('a crash before the first record loses none', async ({ join, send, sleep }) => {
+    const member = await join('a', { autoCommit: false })
+    await sleep('4s')
+    member.crash()
+    await send(2, 2)
+    await member.restart()
+    return ['jobs-0@1', 'jobs-1@1']
+  })
+
+  test('a member that looks up its end after the group has started skips nothing', async (stage) => {
+    const { join, hold, send, sleep, client } = stage
+    const lookups = hold('b', 'ListOffsets')
+    await join('b')
+    await sleep('1s')
+    await client.admin().resetOffsets('g', { partitions: [{ topic: 'jobs', partition: 0 }], to: 1 })
+    await send(2, 2)
+    lookups.undo()
+    return ['jobs-0@1', 'jobs-1@0', 'jobs-1@1']
+  })
+
+  test('a partition that is added while the members join is read from its beginning', async (stage) => {
+    const { join, sleep, client } = stage
+    const commits = stage.hold('a', 'OffsetCommit')
+    await join('a')
+    await sleep('1s')
+    await client.admin().createPartitions('jobs', 3)
+    await client.producer().send({ topic: 'jobs', partition: 2, value: 'new' })
+    commits.undo()
+    await sleep('5s')
+    await join('b')
+    return ['jobs-2@0']
+  })
+
+  test('a member commits its starts before a later member gets its partitions', async (stage) => {
+    const { join, hold, sleep, client, until } = stage
+    let lookups: { undo(): void } | undefined
+    const member = await join('a', {
+      rebalance: {
+        assigned() {
+          lookups ??= hold('a', 'OffsetFetch')
+        },
+      },
+    })
+    await until(() => lookups !== undefined)
+    const closed = member.call((consumer) => consumer.close())
+    await sleep(500)
+    lookups?.undo()
+    await closed
+    t.same(await stage.committed(), ['0@1', '1@1'])
+    await client.producer().send({ topic: 'jobs', partition: 1, value: 'new' })
+    await join('b')
+    return ['jobs-1@1']
+  })
+
+  test('a topic that is added to the subscription is read from its beginning', async ({
+    join,
+    sleep,
+    client,
+  }) => {
+    const member = await join('a')
+    await sleep('5s')
+    await member.call((consumer) => consumer.close())
+    await client.producer().send({ topic: 'mails', value: 'old' })
+    await join('b', { topics: ['jobs', 'mails'] })
+    return ['mails-0@0']
+  })
+
+  test('a topic that matches the pattern later is read from its beginning', async ({
+    join,
+    sleep,
+    client,
+  }) => {
+    await join('a', { topics: [], topicPattern: /^jobs/ })
+    await sleep('5s')
+    await client.producer().send({ topic: 'jobs-new', value: 'new' })
+    await sleep('5m')
+    return ['jobs-new-0@0']
+  })
+
+  test('a crash in a topic that was created again loses no record', async (stage) => {
+    const { join, sleep, send, client, until, seen } = stage
+    const member = await join('a', { autoCommit: false })
+    await sleep('5s')
+    await client.admin().deleteTopics(['jobs'])
+    await client.admin().createTopics([{ name: 'jobs', partitions: 2 }])
+    await send(1)
+    await until(() => seen.length > 0)
+    await member.restart()
+    return ['jobs-0@0', 'jobs-0@0']
+  })
+
+  test('an offset that a hook has committed is not replaced by the start', async (stage) => {
+    const { join, sleep, committed } = stage
+    const offsets = [{ topic: 'jobs', partition: 0, offset: 0 }]
+    const assigned = async (): Promise<void> => {
+      await member.call((consumer) => consumer.commit(offsets))
+    }
+    const member = await join('a', { autoCommit: false, rebalance: { assigned } })
+    await sleep('10s')
+    t.same(await committed(), ['0@0', '1@1'])
+    stage.seen.length = 0
+    return []
+  })
+}
+
+t.test(
+  'a member commits a start only for its own partitions, and its successor reads the others whole',
+  async (t) => {
+    await simulated({ topics, settings: { 'group.initial.rebalance.delay.ms': 3_000 } }, async (stage) => {
+      const { join, hold, committed, seen } = groupOn(stage, {})
+      await stage.send(2, 2)
+      hold('b', 'OffsetCommit')
+      const members = await Promise.all([join('a'), join('b')])
+      await stage.sleep('10s')
+      t.same(await committed(), ['0@1'])
+      for (const member of members) member.crash()
+      await stage.send(2, 2)
+      await join('c')
+      await stage.sleep('1m')
+      t.same(seen.toSorted(), ['jobs-0@1', 'jobs-1@0', 'jobs-1@1'])
+    })
+  },
+)
+
+t.test('a member that has started with a crashed one continues at its own start', async (t) => {
+  await simulated({ topics, settings: { 'group.initial.rebalance.delay.ms': 3_000 } }, async (stage) => {
+    const { join, hold, seen } = groupOn(stage, {})
+    await stage.send(2, 2)
+    hold('b', 'OffsetCommit')
+    const [, b] = await Promise.all([join('a'), join('b')])
+    await stage.sleep('10s')
+    b.crash()
+    await stage.send(2, 2)
+    await stage.sleep('1m')
+    t.same(seen.toSorted(), ['jobs-0@1', 'jobs-1@1'])
+  })
+})
