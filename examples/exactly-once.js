@@ -21,8 +21,6 @@ async function processPayments(receiptFor) {
   const consumer = client.consumer({
     groupId: 'receipts',
     topics: ['payments'],
-    from: 'beginning',
-    isolation: 'read_committed',
     autoCommit: false,
     batchRecordsMax: 10,
     stopAtEnd: true, // A service leaves this out, and runs until it is closed.

@@ -20,7 +20,6 @@ function startWorker() {
   const consumer = shop.consumer({
     groupId: 'shipping',
     topics: ['orders'],
-    from: 'beginning',
     // Up to 16 orders are handled at once, but those of one customer one after the other.
     concurrency: 16,
     order: 'key',

@@ -2,8 +2,6 @@ export function writeInvoices(client) {
   const consumer = client.consumer({
     topics: ['orders'],
     groupId: 'invoices',
-    from: 'beginning',
-    isolation: 'read_committed',
     autoCommit: false,
   })
   return client.producer({ transactionalId: 'invoices-1' }).transform(consumer, invoice())

@@ -55,7 +55,14 @@ export class SchemasLog {
   /** Reads from the leader, to the end. @throws KafkaError */
   async *read(from: number): AsyncGenerator<RawRecord> {
     const assignments = [{ topic, partition, from }]
-    const consumer = this.#client.consumer({ assignments, offsetReset: 'earliest', stopAtEnd: true })
+    // An open transaction must not stop the read before `end()`, at which appends are expected.
+    const isolation = 'read_uncommitted'
+    const consumer = this.#client.consumer({
+      assignments,
+      isolation,
+      offsetReset: 'earliest',
+      stopAtEnd: true,
+    })
     const batches = consumer.batches()
     try {
       for (;;) {

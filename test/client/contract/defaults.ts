@@ -1,4 +1,5 @@
 /** Without options, no record is missed, aborted or stored twice. The brokers need the settings of `quickGroups`. */
+import { connect } from 'node:net'
 import type { Test } from 'tap'
 import type { ConsumerOptions } from '../../../client/client.ts'
 import { until } from '../../support/until.ts'
@@ -108,11 +109,27 @@ async function producerDefaults(t: Test, { client, newTopic }: ContractContext):
 
 async function adapterDefaults(t: Test, context: ContractContext): Promise<void> {
   const { address, admin, newTopic, fill } = context
-  const kafka = new adapter.Kafka({ brokers: address.split(','), logLevel: 0, connectionTimeout: 10_000 })
+  const config = { brokers: address.split(','), logLevel: 0, connectionTimeout: 10_000 }
+  const kafka = new adapter.Kafka(config)
 
-  await t.test('sends with any acks are stored in order, and those with -1 are idempotent', async (t) => {
+  await t.test('sends with any acks are stored in order, and a lost response adds no copy', async (t) => {
     const topic = await newTopic(1, strictTimes)
-    const producer = kafka.producer()
+    let losesResponse = false
+    const producer = new adapter.Kafka({
+      ...config,
+      socketFactory({ host, port, onConnect }) {
+        const socket = connect({ host, port }, onConnect)
+        const emit = socket.emit.bind(socket)
+        socket.emit = (event: string, ...args: unknown[]) => {
+          if (event !== 'data' || !losesResponse || !(args[0] as Buffer).includes(topic))
+            return emit(event, ...args)
+          losesResponse = false
+          socket.destroy(new Error('lost'))
+          return true
+        }
+        return socket
+      },
+    }).producer()
     await producer.connect()
     t.teardown(() => producer.disconnect())
     const send = (acks: number, timestamp?: number) =>
@@ -127,11 +144,13 @@ async function adapterDefaults(t: Test, context: ContractContext): Promise<void>
       outcomes.map(({ status }) => status),
       ['fulfilled', 'rejected', 'fulfilled'],
     )
+    losesResponse = true
+    await send(-1)
+    t.notOk(losesResponse)
     const stored = await readAll(
       context.client.consumer({ topics: [topic], from: 'beginning', stopAtEnd: true }),
     )
-    t.same(values(stored), ['-1', '1', '0', '-1', '-1'])
-    t.equal((await admin.describeProducers([{ topic, partition: 0 }])).length, 1)
+    t.same(values(stored), ['-1', '1', '0', '-1', '-1', '-1'])
   })
 
   await t.test('fromBeginning: false is for the first start, and for offsets that were reset', async (t) => {

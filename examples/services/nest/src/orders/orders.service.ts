@@ -16,7 +16,7 @@ export class OrdersService implements OnModuleInit, OnModuleDestroy {
   ) {
     const brokers = config.get('KAFKA_BROKERS', 'localhost:9092').split(',')
     const kafka = new Kafka({ brokers, logLevel: logLevel.NOTHING })
-    this.producer = kafka.producer({ idempotent: true })
+    this.producer = kafka.producer()
     this.consumer = kafka.consumer({ groupId: 'shipping', sessionTimeout: 10_000 })
   }
 
