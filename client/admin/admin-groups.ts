@@ -15,7 +15,7 @@ import type { Position } from '../base/offsets.ts'
 import { checkOptions } from '../base/options.ts'
 import { distinctPartitions, groupByTopic, partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import { type PartitionMetadata, partitionsOf } from '../connection/metadata.ts'
+import { partitionsOf } from '../connection/metadata.ts'
 import { commitOffsets, committedOffsets, outsideGroup } from '../consumer/group-offsets.ts'
 import { listOffsets } from '../consumer/list-offsets.ts'
 import { describeTopics } from './admin-topics.ts'
@@ -54,7 +54,7 @@ function offsetsOf(
     : committedOffsets(cluster, groupId, null, requireStable)
 }
 
-/** Returns the lag of every partition that has an offset or an owner. */
+/** Returns a row for every partition of the topics in which the group has an offset or an owner. */
 export async function groupOffsets(cluster: Cluster, group: DescribedGroup): Promise<GroupOffset[]> {
   if (group?.members === undefined)
     throw new InvalidArgument(`groupOffsets needs the result of describeGroup, not ${describeValue(group)}`)
@@ -73,8 +73,13 @@ export async function groupOffsets(cluster: Cluster, group: DescribedGroup): Pro
       rows.set(name, { ...(rows.get(name) ?? { ...partition, committed: -1 }), member: owner })
     }
   }
+  const present = await partitionsOfTopics(cluster, [...rows.values()])
+  for (const { topic, partition } of present) {
+    const name = partitionName({ topic, partition })
+    if (!rows.has(name)) rows.set(name, { topic, partition, committed: -1, member: null })
+  }
   // Skip partitions without a leader, which would delay the others until the timeout.
-  const led = await existing(cluster, [...rows.values()], ({ leader }) => leader >= 0)
+  const led = present.filter(({ leader }) => leader >= 0)
   const ends = await listOffsets(
     cluster,
     led.map(({ topic, partition }) => ({ topic, partition, at: 'end' })),
@@ -89,19 +94,12 @@ export async function groupOffsets(cluster: Cluster, group: DescribedGroup): Pro
     .sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1))
 }
 
-/** Drops partitions whose topic was deleted, and those that do not meet the condition. */
-async function existing(
-  cluster: Cluster,
-  partitions: readonly TopicPartition[],
-  condition: (partition: PartitionMetadata) => boolean = () => true,
-): Promise<TopicPartition[]> {
+/** Returns all partitions of these partitions' topics, except of those that were deleted. */
+async function partitionsOfTopics(cluster: Cluster, partitions: readonly TopicPartition[]) {
   if (partitions.length === 0) return []
   const names = [...groupByTopic(partitions).keys()]
   const { topics } = await cluster.retry('topics of the group', () => cluster.metadata.fetch(names, false))
-  return partitions.filter(({ topic, partition }) => {
-    const found = topics.get(topic)?.partitions[partition]
-    return found !== undefined && condition(found)
-  })
+  return partitionsOf([...topics.values()])
 }
 
 export interface OffsetReset extends TopicPartition {
@@ -200,8 +198,9 @@ async function partitionsToReset(
   committed: readonly TopicPartition[],
   topics: readonly string[] | undefined,
 ): Promise<readonly TopicPartition[]> {
-  if (topics === undefined) return existing(cluster, committed)
-  return partitionsOf(await describeTopics(cluster, topics))
+  if (topics !== undefined) return partitionsOf(await describeTopics(cluster, topics))
+  const present = new Set((await partitionsOfTopics(cluster, committed)).map(partitionName))
+  return committed.filter((one) => present.has(partitionName(one)))
 }
 
 /** The groups must have no members. */

@@ -290,10 +290,10 @@ export class Snapshots {
   consumer<S extends object>(options: StatefulConsumerOptions<S>): Promise<StatefulConsumer<S>>
   consumer(options: SnapshotConsumerOptions): Promise<Consumer>
   async consumer(
-    given: SnapshotReadOptions & Partial<Record<keyof StateOptions<object>, unknown>>,
+    options: SnapshotReadOptions & Partial<Record<keyof StateOptions<object>, unknown>>,
   ): Promise<Consumer> {
-    checkConsumerOptions(given)
-    const { name = nameOfGroup(given.groupId), version, allowCompacted = false, ...options } = given
+    checkConsumerOptions(options)
+    const { name = nameOfGroup(options.groupId), version, allowCompacted = false, ...others } = options
     checkBoolean('allowCompacted', allowCompacted)
     const series = seriesIdOf({ name, version })
     const partitions = await this.#partitionsOf(options.assignments ?? [], options.topics ?? [])
@@ -305,10 +305,10 @@ export class Snapshots {
     const consumer = [initial, groupId, save, saveIntervalMs].some((option) => option !== undefined)
       ? new StatefulConsumer(
           this.#cluster,
-          { ...(options as StatefulConsumerOptions<object>), offsetReset: 'none' },
+          { ...(others as StatefulConsumerOptions<object>), offsetReset: 'none' },
           { sourceOf, save: (snapshot, call) => this.save(snapshot, call) },
         )
-      : await this.#restoreAll(partitions.map(sourceOf), options as SnapshotConsumerOptions)
+      : await this.#restoreAll(partitions.map(sourceOf), others as SnapshotConsumerOptions)
     for (const [key, used] of this.#consumers) if (!used.consumer.isReading) this.#consumers.delete(key)
     for (const one of partitions) this.#consumers.set(partitionName(one), { consumer, topicId: one.topicId })
     return consumer

@@ -39,7 +39,7 @@ const responseTimeoutMs = 15_000
 const pollMs = 500
 export const fetchBytesMax = 2 * 1024 * 1024
 const namedPartitionsMax = 20
-const timestamps = { start: -2, end: -1 }
+const timestamps = { start: -2, end: -1, highWatermark: -1 }
 const noBytes = Buffer.alloc(0)
 
 export class TopicReader {
@@ -57,19 +57,24 @@ export class TopicReader {
     this.#isolationLevel = isolation === 'read_committed' ? 1 : 0
   }
 
-  /** Returns an offset for each partition; -1 for a timestamp that no record reaches. @throws KafkaError */
+  /**
+   * Returns an offset for each partition; -1 for a timestamp that no record reaches. With read_committed, 'end' is the
+   * last stable offset.
+   * @throws KafkaError
+   */
   async listOffsets(
     partitions: readonly number[],
-    at: 'start' | 'end' | number,
+    at: keyof typeof timestamps | number,
   ): Promise<Map<number, number>> {
     const { name } = this.topic
     const timestamp = typeof at === 'number' ? at : timestamps[at]
+    const isolationLevel = at === 'highWatermark' ? 0 : this.#isolationLevel
     const offsets = new Map<number, number>()
     const all = partitions.map((partition) => ({ partition }))
     const failed = await this.leaders.send(this.topic, all, leaderWaitMs, async (connection, parts) => {
       const requested = parts.map(({ partition }) => ({ partitionIndex: partition, timestamp }))
       const topics = [{ name, partitions: requested }]
-      const request = { replicaId: -1, isolationLevel: this.#isolationLevel, topics, timeoutMs: leaderWaitMs }
+      const request = { replicaId: -1, isolationLevel, topics, timeoutMs: leaderWaitMs }
       const response = await connection.request(ListOffsets, request, responseTimeoutMs)
       const rows = new Map(response.topics[0]?.partitions.map((row) => [row.partitionIndex, row]))
       const errors = new Map<OfPartition, KafkaError>()

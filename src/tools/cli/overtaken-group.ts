@@ -1,7 +1,6 @@
-/** Finds and explains the partitions in which retention has deleted records that a consumer group has not read. */
+/** Finds and explains where a group's lag is not what it has left to read: deleted records, and added partitions. */
 import type { Admin, GroupOffset } from '../../../client/client.ts'
 import { groupByTopic, listOffsets, partitionName } from '../../../client/internal.ts'
-import { shellWord } from '../../base/shell-word.ts'
 import { sumOf } from '../../base/sum.ts'
 import { count, named } from './format.ts'
 
@@ -9,50 +8,55 @@ export interface Overtaking {
   readonly logStart: number
   /** The offsets between the committed offset and the log start offset. */
   readonly deleted: number
-  /** The offsets that the log still has, which a reset to the end skips. */
+  /** The offsets that the log still has. */
   readonly retained: number
 }
 
-/** The keys are partition names. The result is empty if the leaders do not respond in time. */
-export async function findOvertaken(
-  admin: Admin,
-  offsets: readonly GroupOffset[],
-): Promise<Map<string, Overtaking>> {
-  const behind = offsets.filter(({ committed, end }) => committed >= 0 && committed < end)
-  if (behind.length === 0) return new Map()
-  const asked = behind.map(({ topic, partition }) => ({ topic, partition, at: 'beginning' as const }))
+export type PlacedOffset = GroupOffset & {
+  /** -1 if the group has read everything, or the leader does not respond in time. */
+  readonly logStart: number
+}
+
+export async function withLogStarts(admin: Admin, offsets: readonly GroupOffset[]): Promise<PlacedOffset[]> {
+  const asked = offsets
+    .filter(({ committed, end }) => Math.max(0, committed) < end)
+    .map(({ topic, partition }) => ({ topic, partition, at: 'beginning' as const }))
   const listed = await admin.withCluster(
     (cluster) => cluster.bestEffort((brief) => listOffsets(brief, asked)),
     'listOffsets',
   )
   const starts = new Map(listed?.map((one) => [partitionName(one), one.offset]))
-  const overtaken = new Map<string, Overtaking>()
-  for (const row of behind) {
-    const logStart = starts.get(partitionName(row)) ?? -1
-    const [deleted, retained] = [logStart - row.committed, Math.max(0, row.end - logStart)]
-    if (deleted > 0) overtaken.set(partitionName(row), { logStart, deleted, retained })
-  }
-  return overtaken
+  return offsets.map((row) => ({ ...row, logStart: starts.get(partitionName(row)) ?? -1 }))
 }
 
-/** Returns one warning for each topic. */
-export function overtakenWarnings(
-  groupId: string,
-  offsets: readonly GroupOffset[],
-  overtaken: ReadonlyMap<string, Overtaking>,
-): string[] {
-  const rows = offsets.flatMap((row) => {
-    const found = overtaken.get(partitionName(row))
-    return found === undefined ? [] : [{ ...row, ...found }]
-  })
-  return [...groupByTopic(rows)].map(([topic, own]) => {
-    const partitions = own.map(({ partition }) => partition)
-    const [deleted, retained] = [sumOf(own, (row) => row.deleted), sumOf(own, (row) => row.retained)]
-    const loss = `the lag in ${named('partition', partitions)} of ${topic} includes ${count(deleted, 'deleted record')}, which the group has not read`
-    if (retained === 0) return loss
-    return (
-      `${loss}. A consumer that resets to the end, as is the default, also skips ${count(retained, 'retained record')}. ` +
-      `To read those, stop the group and run \`lograft group reset-offsets ${shellWord(groupId)} --topic ${topic}:${partitions.join()} --to beginning\``
-    )
+export function overtakingOf({ committed, logStart, end }: PlacedOffset): Overtaking | undefined {
+  if (committed < 0 || logStart <= committed) return undefined
+  return { logStart, deleted: logStart - committed, retained: Math.max(0, end - logStart) }
+}
+
+/** Returns at most two warnings for each topic. A share group's lag leaves deleted records out. */
+export function lagWarnings(offsets: readonly PlacedOffset[], isShare: boolean): string[] {
+  const deletedIn = (row: PlacedOffset): number => (isShare ? 0 : (overtakingOf(row)?.deleted ?? 0))
+  const waitingIn = ({ committed, logStart, end }: PlacedOffset): number =>
+    committed < 0 ? Math.max(0, end - Math.max(0, logStart)) : 0
+  return [...groupByTopic(offsets)].flatMap(([topic, rows]) => {
+    const warn = (countIn: (row: PlacedOffset) => number, text: (where: string, total: number) => string) => {
+      const partitions = rows.filter((row) => countIn(row) > 0).map(({ partition }) => partition)
+      return partitions.length === 0
+        ? []
+        : [text(`${named('partition', partitions)} of ${topic}`, sumOf(rows, countIn))]
+    }
+    return [
+      ...warn(
+        deletedIn,
+        (where, total) =>
+          `the lag in ${where} includes ${count(total, 'deleted record')}, which the group has not read`,
+      ),
+      ...warn(
+        waitingIn,
+        (where, total) =>
+          `the group has no committed offset in ${where}, so its lag leaves out ${count(total, 'record')} there`,
+      ),
+    ]
   })
 }

@@ -29,12 +29,16 @@ export class RecordDecoder {
   /** @throws RegistryFailed when the registry does not respond, or denies access */
   async decodeAll(records: readonly ConsumerRecord[]): Promise<ShownRecord[]> {
     const shown: ShownRecord[] = []
-    for (const record of records) {
-      const decoded = { key: await this.#decode(record, 'key'), value: await this.#decode(record, 'value') }
-      const { topic, partition, offset, timestamp, key, value, headers } = record
-      shown.push({ topic, partition, offset, timestamp, key, value, headers, decoded })
-    }
+    for (const record of records) shown.push(await this.decode(record, ['key', 'value']))
     return shown
+  }
+
+  /** @throws RegistryFailed */
+  async decode(record: ConsumerRecord, parts: readonly Part[]): Promise<ShownRecord> {
+    const decode = (part: Part) => (parts.includes(part) ? this.#decode(record, part) : null)
+    const decoded = { key: await decode('key'), value: await decode('value') }
+    const { topic, partition, offset, timestamp, key, value, headers } = record
+    return { topic, partition, offset, timestamp, key, value, headers, decoded }
   }
 
   async #decode(record: ConsumerRecord, part: Part): Promise<DecodedPart | null> {

@@ -1,9 +1,15 @@
 /** `consume --search` and `--filter`, which match the same records as in the console. */
-import { parseFilter } from '../../services/http/records/field-filter.ts'
+import { type ConsumerRecord, RegistryFailed } from '../../../client/client.ts'
+import { framingOf, schemaHeaderOf } from '../../../client/internal.ts'
+import { type FilterTerm, parseFilter } from '../../services/http/records/field-filter.ts'
 import { RecordFault } from '../../services/http/records/record-fault.ts'
 import { RecordRenderer } from '../../services/http/records/worker/render.ts'
-import { UsageError } from './errors.ts'
+import type { Part } from '../../services/notation/members.ts'
+import { CommandError, NoRegistry, UsageError } from './errors.ts'
+import { count } from './format.ts'
+import type { RecordDecoder } from './record-decoder.ts'
 import type { ShownRecord } from './record-format.ts'
+import { printWarning } from './terminal.ts'
 
 export interface RecordQueryFlags {
   readonly search?: string
@@ -20,30 +26,103 @@ const detected = {
   checkSchema: false,
 } as const
 
-/** @throws UsageError */
-export function recordSelector({ search, filter = '' }: RecordQueryFlags): (record: ShownRecord) => boolean {
-  try {
-    const format = { ...detected, search: search?.toLowerCase(), filter: parseFilter(filter) }
-    const renderer = new RecordRenderer(format, new Map(), {})
-    return (record) => {
-      const { offset, timestamp, headers } = record
-      // The renderer notes the schemas that undecoded records name, and nothing here fetches them.
-      renderer.missingSchemas.clear()
-      return renderer.matches({
-        offset,
-        timestamp,
-        key: contentOf(record, 'key'),
-        value: contentOf(record, 'value'),
-        headers: [...headers],
-      })
+const parts = ['key', 'value'] as const
+
+export class RecordSelection {
+  readonly #renderer: RecordRenderer
+  readonly #openDecoder: () => Promise<RecordDecoder>
+  readonly #filtered: readonly Part[]
+  /** The parts that are decoded if they name a schema. */
+  #examined: readonly Part[]
+  #decoder: RecordDecoder | undefined
+  /** The records that were left out because the filter could not read them. */
+  #undecided = 0
+
+  /** @throws UsageError */
+  constructor({ search, filter = '' }: RecordQueryFlags, openDecoder: () => Promise<RecordDecoder>) {
+    const terms = termsOf(filter)
+    this.#renderer = new RecordRenderer(
+      { ...detected, search: search?.toLowerCase(), filter: terms },
+      new Map(),
+      {},
+    )
+    this.#openDecoder = openDecoder
+    this.#filtered = parts.filter((part) => terms.some((term) => term.part === part))
+    this.#examined = search === undefined ? this.#filtered : parts
+  }
+
+  /** @throws NoRegistry or RegistryFailed when the filter needs a schema */
+  async select(records: readonly ShownRecord[], countMax: number): Promise<ShownRecord[]> {
+    const selected: ShownRecord[] = []
+    for (const record of records) {
+      if (selected.length >= countMax) break
+      const encoded =
+        record.decoded === undefined ? this.#examined.filter((part) => isEncoded(record, part)) : []
+      if (this.#matches(encoded.length === 0 ? record : await this.#decode(record, encoded)))
+        selected.push(record)
     }
+    return selected
+  }
+
+  /** @throws CommandError if the output may lack matching records */
+  checkIsComplete(): void {
+    if (this.#undecided > 0)
+      throw new CommandError(`the filter could not read ${count(this.#undecided, 'record')}, which may match`)
+  }
+
+  async #decode(record: ConsumerRecord, encoded: readonly Part[]): Promise<ShownRecord> {
+    try {
+      this.#decoder ??= await this.#openDecoder()
+      return await this.#decoder.decode(record, encoded)
+    } catch (error) {
+      const isUnavailable = error instanceof NoRegistry || error instanceof RegistryFailed
+      if (!isUnavailable || encoded.some((part) => this.#filtered.includes(part))) throw error
+      // A search still finds the text in the bytes, which may only happen to begin like those with a schema.
+      printWarning(`records that name a schema are searched undecoded: ${error.message}`)
+      this.#examined = this.#filtered
+      return record
+    }
+  }
+
+  #matches(record: ShownRecord): boolean {
+    const { partition, offset, timestamp, decoded } = record
+    // The renderer notes the schemas that undecoded records name, and nothing here fetches them.
+    this.#renderer.missingSchemas.clear()
+    const verdict = this.#renderer.matches({
+      offset,
+      timestamp,
+      key: contentOf(record, 'key'),
+      value: contentOf(record, 'value'),
+      // The header that names a schema does not describe the decoded content.
+      headers: record.headers.filter(
+        ({ key }) => !parts.some((part) => decoded?.[part] && key === schemaHeaderOf(part)),
+      ),
+    })
+    if (typeof verdict === 'boolean') return verdict
+    if (this.#undecided++ === 0)
+      printWarning(
+        `the filter cannot read the ${verdict.part} at offset ${offset} of partition ${partition}, and leaves out all such records: ${verdict.reason}`,
+      )
+    return false
+  }
+}
+
+function termsOf(filter: string): FilterTerm[] {
+  try {
+    return parseFilter(filter)
   } catch (error) {
     throw error instanceof RecordFault ? new UsageError(error.message) : error
   }
 }
 
+/** Ids begin at 1, and a small 64-bit integer also starts with five zeros. */
+function isEncoded(record: ConsumerRecord, part: Part): boolean {
+  const bytes = record[part]
+  return bytes !== null && (framingOf(part, bytes, record.headers)?.schema ?? 0) !== 0
+}
+
 /** A decoded string is matched without its quotes. */
-function contentOf(record: ShownRecord, part: 'key' | 'value'): Buffer | null {
+function contentOf(record: ShownRecord, part: Part): Buffer | null {
   const json = record.decoded?.[part]?.json
   if (json === undefined) return record[part]
   return json === 'null' ? null : Buffer.from(json.startsWith('"') ? String(JSON.parse(json)) : json)

@@ -5,7 +5,7 @@ import { startHttp } from '../http/fixture.ts'
 import { importConsole } from './import-console.ts'
 
 interface Tail {
-  followTail(url: string, signal: AbortSignal, onRecord: (json: string) => void): Promise<never>
+  followTail(url: string, cursor: string | null, signal: AbortSignal, listener: object): Promise<never>
 }
 
 const { followTail } = await importConsole<Tail>('api/tail.ts')
@@ -19,8 +19,11 @@ t.test('a live tail delivers records, also one that spans many reads', async (t)
   await client.producer().sendAll(values.map((value) => ({ topic: 'orders', value })))
   const records: object[] = []
   const stop = new AbortController()
-  const following = followTail(`${url}/api/topics/orders/records?from=beginning`, stop.signal, (record) => {
-    if (records.push(JSON.parse(record)) === values.length) stop.abort()
+  const following = followTail(`${url}/api/topics/orders/records?from=beginning`, null, stop.signal, {
+    onCursor() {},
+    onRecord(record: string) {
+      if (records.push(JSON.parse(record)) === values.length) stop.abort()
+    },
   })
   await t.rejects(following, { name: 'AbortError' })
   t.match(
@@ -32,8 +35,9 @@ t.test('a live tail delivers records, also one that spans many reads', async (t)
 t.test('a tail that is refused fails with the reason of the broker', async (t) => {
   const following = followTail(
     `${url}/api/topics/absent/records?from=end`,
+    null,
     new AbortController().signal,
-    () => t.fail('a record'),
+    { onRecord: () => t.fail('a record') },
   )
   await t.rejects(following, { status: 404, message: /absent/ })
 })

@@ -36,8 +36,8 @@ t.test('--from -N counts records, not offsets', async (t) => {
     })
   for (const value of 'abc') await commit(value)
   for (const value of 'xyz') await t.rejects(commit(value), /aborted/)
-  t.equal(await read('ledger --from -2'), 'yz')
-  t.equal(await read('ledger --from -2 --isolation read_committed'), 'bc')
+  t.equal(await read('ledger --from -2 --isolation read_uncommitted'), 'yz')
+  t.equal(await read('ledger --from -2'), 'bc')
 })
 
 t.test('--from -N reaches back over the gaps of compaction', async (t) => {

@@ -138,6 +138,7 @@ export function groupRoutes(app: FastifyInstance, { clock, reports }: HttpContex
     const topics = await topicOffsetsOf(resets, request, reports)
     return resets.map((reset) => ({
       ...reset,
+      start: topics.get(reset.topic)?.partitions[reset.partition]?.logStart ?? -1,
       end: topics.get(reset.topic)?.partitions[reset.partition]?.highWatermark ?? -1,
     }))
   })
@@ -206,6 +207,7 @@ function progressAt(groupType: string, position: GroupPosition, topic: TopicOffs
   return {
     partition: index,
     committed: offset,
+    start: topic?.partitions[index]?.logStart ?? -1,
     end: topic?.partitions[index]?.highWatermark ?? -1,
     lag: lag ?? -1,
   }
@@ -261,7 +263,7 @@ async function positionsOf(
   )
 }
 
-/** Returns the group's progress in every partition that has a position or is assigned. */
+/** Returns the group's progress in every partition of the topics in which it has a position or an assignment. */
 async function progressOf(group: GroupDescription, request: FastifyRequest, reports: ClusterReports) {
   const rows = new Map<string, TopicPartition & { position: GroupPosition; memberId: string | null }>()
   const rowOf = (topic: string, partition: number) => {
@@ -277,6 +279,7 @@ async function progressOf(group: GroupDescription, request: FastifyRequest, repo
       rowOf(topic, partition).memberId = group.type === 'share' ? null : memberId
   }
   const topics = await topicOffsetsOf([...rows.values()], request, reports)
+  for (const [topic, { partitions }] of topics) for (const index of partitions.keys()) rowOf(topic, index)
   return [...rows.values()]
     .sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1))
     .map(({ topic, position, memberId }) => ({

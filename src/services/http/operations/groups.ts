@@ -39,6 +39,9 @@ const Member = Type.Object({
 })
 
 const committed = Type.Integer({ description: "a share group's start offset; -1 when there is none" })
+const start = Type.Integer({
+  description: 'the log start offset; the records below it were deleted; -1 while no leader responds',
+})
 const end = Type.Integer({ description: 'the high watermark; -1 while no leader responds' })
 const lag = Type.Integer({
   description:
@@ -62,6 +65,7 @@ const Group = Type.Object({
       topic: Type.String(),
       partition: Type.Integer(),
       committed,
+      start,
       end,
       lag,
       lagSeconds: nullableNumber({
@@ -108,6 +112,7 @@ const ResetOffset = Type.Object({
   partition: Type.Integer(),
   from: Type.Integer({ description: '-1 when no offset was committed' }),
   to: Type.Integer(),
+  start,
   end: Type.Integer({ description: 'the high watermark; the lag after the reset is `end - to`' }),
 })
 
@@ -231,7 +236,8 @@ export const groupApi = operations('groups', {
   'GET /api/groups/:group': {
     id: 'getGroup',
     summary: 'Describe a group, its members and its lag',
-    description: 'Offsets and assignments need Describe on their topic.',
+    description:
+      'It lists every partition of its topics, also those without an offset. Offsets and assignments need Describe on their topic.',
     params: GroupParams,
     responses: { 200: Group },
     errors: [404],

@@ -132,8 +132,8 @@ const formatParameters = {
         'adds `mismatch` to the details of a key or value that fits no version of the subject TOPIC-key or TOPIC-value, if that exists and the registry is available; implies `details`',
     }),
   ),
-  isolation: oneOfStrings(['read_uncommitted', 'read_committed'], {
-    default: 'read_uncommitted',
+  isolation: oneOfStrings(['read_committed', 'read_uncommitted'], {
+    default: 'read_committed',
     description: 'read_committed leaves out aborted transactions, and stops at the first open one',
   }),
 }
@@ -179,7 +179,7 @@ const ReadQuery = strict({
     Type.String({
       maxLength: 1000,
       description:
-        'only records whose fields satisfy all terms, as in `value.cents >= 500 and header.source = web`',
+        'only records whose fields satisfy all terms, as in `value.cents >= 500 and header.source = web`. A record that it cannot decode gets 400',
     }),
   ),
   pending: Type.Optional(
@@ -259,6 +259,11 @@ const RecordPage = Type.Object({
   gaps: Type.Array(Type.Object({ partition: Type.Integer(), from: Type.Integer(), to: Type.Integer() }), {
     description: 'offsets, from `from` to before `to`, that retention removed before they were read',
   }),
+  heldBack: Type.Optional(
+    Type.Array(Type.Object({ partition: Type.Integer(), from: Type.Integer(), to: Type.Integer() }), {
+      description: 'offsets at the end of a partition that cannot be read until an open transaction ends',
+    }),
+  ),
   ordered: Type.Boolean({
     description: 'false when ten seconds were not enough to compare all partitions; no record is skipped',
   }),

@@ -122,7 +122,7 @@ async function reposition(
 ): Promise<Iterable<TailEvent>> {
   const starts = await reader.listOffsets(partitions, 'start')
   // Confirm the end with ListOffsets: "out of range" may have come from a deposed leader, which would not report one.
-  const ends = await reader.listOffsets(partitions, 'end')
+  const ends = await reader.listOffsets(partitions, 'highWatermark')
   function* events(): Generator<TailEvent> {
     for (const [partition, start] of starts) {
       const gap = positions.skipTo(partition, start)

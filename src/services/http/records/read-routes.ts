@@ -9,7 +9,7 @@ import { type ReadQuery, recordApi } from '../operations/records.ts'
 import { HttpProblem } from '../problem.ts'
 import { serve } from '../serve.ts'
 import { type Page, type PageSource, readPage } from './page.ts'
-import { boundsOf, type Gap, Positions } from './positions.ts'
+import { type Bounds, boundsOf, type Gap, Positions } from './positions.ts'
 import { startOf, withTopic } from './record-read.ts'
 import { Tails } from './tails.ts'
 
@@ -63,8 +63,10 @@ export function readRoutes(app: FastifyInstance, context: HttpContext, shutdown:
     const { records, ...rest } = await withTopic(context, request, reply, async (source) => {
       const { positions, bounds } = await startOf(source, request.query)
       const previous = positions.cursor
+      const heldBack = request.query.isolation === 'read_committed' ? await heldBackOf(source, bounds) : []
       return {
         ...(await readPage(source, positions, bounds, request.query)),
+        ...(heldBack.length > 0 && { heldBack }),
         next: positions.cursor,
         previous,
       }
@@ -82,6 +84,20 @@ export function readRoutes(app: FastifyInstance, context: HttpContext, shutdown:
       return send(reply.type(json), [record], '', '', '')
     },
   )
+}
+
+/** Returns the offsets after the ends of a page that an open transaction keeps from being read. */
+async function heldBackOf({ reader }: PageSource, { ends }: Bounds): Promise<Gap[]> {
+  const ranges = [...(await reader.listOffsets([...ends.keys()], 'highWatermark'))]
+    .map(([partition, to]) => ({ partition, from: ends.get(partition) ?? to, to }))
+    .filter(({ from, to }) => from < to)
+  if (ranges.length === 0) return []
+  // An end that has moved on was only overtaken by new records.
+  const stable = await reader.listOffsets(
+    ranges.map(({ partition }) => partition),
+    'end',
+  )
+  return ranges.filter(({ partition, from }) => stable.get(partition) === from)
 }
 
 /**

@@ -1,11 +1,20 @@
 /** `lograft consume` */
 
-import type { Client, Consumer, ConsumerBatch, ConsumerOptions } from '../../../../client/client.ts'
-import { type Isolation, partitionsOf } from '../../../../client/internal.ts'
+import type {
+  Admin,
+  Client,
+  Consumer,
+  ConsumerBatch,
+  ConsumerOptions,
+  PartitionOffset,
+  TopicPartition,
+} from '../../../../client/client.ts'
+import { asKafkaError, type Isolation, partitionName, partitionsOf } from '../../../../client/internal.ts'
 import { UsageError } from '../errors.ts'
 import { visibleBytes, visibleJson } from '../format.ts'
 import { findLastRecords } from '../last-records.ts'
 import type { ReadStart } from '../option-values.ts'
+import { warnOfDeletedSince, warnOfOpenTransactions } from '../partial-reads.ts'
 import { jsonLine, type RecordFormatter, recordFormatter, type ShownRecord } from '../record-format.ts'
 import type { RecordQueryFlags } from '../record-selection.ts'
 import { interruptSignal, isOutputClosed, printBytes, printMessage, startProgressBar } from '../terminal.ts'
@@ -23,6 +32,8 @@ export interface ConsumeFlags extends ClientFlags, RecordQueryFlags {
   readonly decode?: boolean
   readonly exitAtEnd?: boolean
   readonly isolation: Isolation
+  /** False when `isolation` is the default. */
+  readonly hasIsolation: boolean
 }
 
 export async function runConsume(topic: string, flags: ConsumeFlags): Promise<void> {
@@ -41,12 +52,13 @@ export async function runConsume(topic: string, flags: ConsumeFlags): Promise<vo
   const format = formatterOf(flags)
   const interrupted = interruptSignal()
   await withClient(flags, async (client, findRegistry) => {
-    const show = await presenter(flags, findRegistry)
-    const options = await consumerOptions(client, topic, flags, interrupted).catch((error: unknown) => {
+    const { show, checkIsComplete } = await presenter(flags, findRegistry)
+    const plan = await planRead(client, topic, flags, interrupted).catch((error: unknown) => {
       if (interrupted.aborted) return null
       throw error
     })
-    if (options === null || interrupted.aborted) return
+    if (plan === null || interrupted.aborted) return
+    const { options, ends } = plan
     if (flags.groupProtocol === 'share') {
       const read = {
         groupId: flags.group ?? '',
@@ -62,8 +74,10 @@ export async function runConsume(topic: string, flags: ConsumeFlags): Promise<vo
     const consumer = client.consumer(options)
     const stop = (): void => void consumer.close()
     interrupted.addEventListener('abort', stop)
-    await printRecords(consumer, flags, show, format)
+    const isAtEnd = await printRecords(consumer, flags, show, format)
     interrupted.removeEventListener('abort', stop)
+    if (isAtEnd && !interrupted.aborted) warnOfOpenTransactions(ends, consumer.positions)
+    checkIsComplete()
   })
 }
 
@@ -93,7 +107,7 @@ function formatterOf({
   })
 }
 
-function checkGroupProtocol({ group, groupProtocol, exitAtEnd, isolation }: ConsumeFlags): void {
+function checkGroupProtocol({ group, groupProtocol, exitAtEnd, hasIsolation }: ConsumeFlags): void {
   if (groupProtocol !== undefined && group === undefined)
     throw new UsageError('--group-protocol needs --group')
   if (groupProtocol !== 'share') return
@@ -101,30 +115,67 @@ function checkGroupProtocol({ group, groupProtocol, exitAtEnd, isolation }: Cons
     throw new UsageError(
       '--exit-at-end cannot be used with a share group, whose records may be redelivered: use --count',
     )
-  if (isolation === 'read_committed')
+  if (hasIsolation)
     throw new UsageError(
       '--isolation cannot be used with a share group: set its config share.isolation.level',
     )
 }
 
-async function consumerOptions(
+/** Returns the consumer's options, and the high watermarks if a transaction could make it stop before them. */
+async function planRead(
   client: Client,
   topic: string,
   flags: ConsumeFlags,
   interrupted: AbortSignal,
-): Promise<ConsumerOptions> {
+): Promise<{ options: ConsumerOptions; ends: readonly PartitionOffset[] }> {
+  const admin = client.admin({ signal: interrupted })
   // Describe the topic first, to fail at once if it is missing: a consumer would wait for it to appear.
-  const topics = await client.admin({ signal: interrupted }).describeTopics([topic])
-  const [described] = topics
+  const all = partitionsOf(await admin.describeTopics([topic]))
+  const { partition, from, isolation, exitAtEnd } = flags
+  if (partition !== undefined && all[partition] === undefined)
+    throw new UsageError(`--partition ${partition}: topic ${topic} has ${all.length} partitions`)
+  const read = all.filter((one) => one.partition === (partition ?? one.partition))
+  const bare = (one: TopicPartition): TopicPartition => ({ topic, partition: one.partition })
+  // A partition without a leader would delay the others, which the consumer reads meanwhile.
+  const led = read.filter(({ leader }) => leader >= 0).map(bare)
+  if (typeof from === 'object' && 'timestamp' in from)
+    await warnOfDeletedSince(admin, await withoutOffset(admin, led, flags), from.timestamp)
+  const mayStopEarly = exitAtEnd === true && isolation === 'read_committed'
+  const ends = mayStopEarly ? await admin.listOffsets(led.map((one) => ({ ...one, at: 'end' }))) : []
+  return { options: await consumerOptions(client, topic, read.map(bare), flags, interrupted), ends }
+}
+
+/** The partitions to which --from applies. */
+async function withoutOffset(
+  admin: Admin,
+  partitions: readonly TopicPartition[],
+  { group, groupProtocol }: ConsumeFlags,
+): Promise<readonly TopicPartition[]> {
+  if (group === undefined) return partitions
+  const offsets = await admin
+    .groupOffsets({
+      groupId: group,
+      members: [],
+      ...(groupProtocol === 'share' && { type: 'share' }),
+    })
+    .catch((error: unknown) => {
+      if (asKafkaError(error).code === 'GROUP_ID_NOT_FOUND') return []
+      throw error
+    })
+  const started = new Set(offsets.filter(({ committed }) => committed >= 0).map(partitionName))
+  return partitions.filter((one) => !started.has(partitionName(one)))
+}
+
+async function consumerOptions(
+  client: Client,
+  topic: string,
+  partitions: readonly TopicPartition[],
+  flags: ConsumeFlags,
+  interrupted: AbortSignal,
+): Promise<ConsumerOptions> {
   const { partition, from, isolation } = flags
-  if (partition !== undefined && described?.partitions[partition] === undefined) {
-    throw new UsageError(
-      `--partition ${partition}: topic ${topic} has ${described?.partitions.length} partitions`,
-    )
-  }
   const stopAtEnd = flags.exitAtEnd === true
   if (isLast(from)) {
-    const partitions = partition === undefined ? partitionsOf(topics) : [{ topic, partition }]
     const search = { last: from.last, isolation, signal: interrupted }
     return {
       assignments: await findLastRecords(client, partitions, search),
@@ -137,18 +188,21 @@ async function consumerOptions(
     from,
     ...(partition === undefined ? { topics: [topic] } : { assignments: [{ topic, partition }] }),
     ...(flags.group !== undefined && { groupId: flags.group }),
+    // A script that names an offset must not get another record instead.
+    ...(flags.group === undefined && typeof from === 'number' && { offsetReset: 'none' }),
     ...(flags.groupProtocol === 'consumer' && { groupProtocol: 'consumer' }),
     stopAtEnd,
     isolation,
   }
 }
 
+/** Resolves with false if it has stopped before the consumer has. */
 async function printRecords(
   consumer: Consumer,
   flags: ConsumeFlags,
   show: Presenter,
   format: RecordFormatter,
-): Promise<void> {
+): Promise<boolean> {
   const countMax = flags.count ?? Number.POSITIVE_INFINITY
   // No bar when the records themselves go to the terminal.
   const bar = await startProgressBar('consume', process.stdout.isTTY ? 0 : (flags.count ?? 0))
@@ -158,15 +212,16 @@ async function printRecords(
       const records = await show(batch.records, countMax - count)
       await printBytes(formatAll(records, format))
       // The output is closed, so stop before these records count as processed.
-      if (isOutputClosed()) return
+      if (isOutputClosed()) return false
       count += records.length
       bar.update(count)
       if (count < countMax) continue
-      if (flags.group === undefined) return
+      if (flags.group === undefined) return false
       // After a whole batch, commit the consumer's position, which also skips the transaction markers that follow it.
       await (records.length === batch.records.length ? consumer.commit() : commitPrinted(consumer, records))
-      return
+      return false
     }
+    return true
   } finally {
     bar.stop()
   }
@@ -175,16 +230,20 @@ async function printRecords(
 /** Decodes and selects the records to print. */
 type Presenter = (records: ConsumerBatch['records'], countMax?: number) => Promise<readonly ShownRecord[]>
 
-async function presenter(flags: ConsumeFlags, findRegistry: RegistryFinder): Promise<Presenter> {
-  const decoder =
-    (flags.decode ?? flags.registry) === undefined
-      ? null
-      : await (await import('../record-decoder.ts')).RecordDecoder.open(findRegistry)
-  const decode: Presenter = async (records) => (await decoder?.decodeAll(records)) ?? records
+async function presenter(
+  flags: ConsumeFlags,
+  findRegistry: RegistryFinder,
+): Promise<{ show: Presenter; checkIsComplete: () => void }> {
+  const openDecoder = async () => (await import('../record-decoder.ts')).RecordDecoder.open(findRegistry)
+  const decoder = (flags.decode ?? flags.registry) === undefined ? null : await openDecoder()
+  const decode = async (records: ConsumerBatch['records']) => (await decoder?.decodeAll(records)) ?? records
   if ((flags.search ?? flags.filter) === undefined)
-    return (records, countMax) => decode(records.slice(0, countMax))
-  const isSelected = (await import('../record-selection.ts')).recordSelector(flags)
-  return async (records, countMax) => (await decode(records)).filter(isSelected).slice(0, countMax)
+    return { show: (records, countMax) => decode(records.slice(0, countMax)), checkIsComplete() {} }
+  const selection = new (await import('../record-selection.ts')).RecordSelection(flags, openDecoder)
+  return {
+    show: async (records, countMax = Infinity) => selection.select(await decode(records), countMax),
+    checkIsComplete: () => selection.checkIsComplete(),
+  }
 }
 
 function formatAll(records: readonly ShownRecord[], format: RecordFormatter): Buffer {

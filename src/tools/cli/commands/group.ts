@@ -17,7 +17,7 @@ import { count, dashIfUnknown, named, nullIfUnknown } from '../format.ts'
 import { jobsOf, printJobs } from '../group-jobs.ts'
 import { totalLags } from '../group-lags.ts'
 import type { TopicSelection } from '../option-values.ts'
-import { findOvertaken, overtakenWarnings } from '../overtaken-group.ts'
+import { lagWarnings, overtakingOf, withLogStarts } from '../overtaken-group.ts'
 import { print, printJson, printTable, printWarning } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
@@ -61,17 +61,16 @@ export function runGroupDescribe(
     const group = await admin.describeGroup(groupId)
     const hasJobs = flags.jobs ?? (group.type === 'share' && process.stdout.isTTY && flags.json !== true)
     const [offsets, jobs] = await Promise.all([
-      admin.groupOffsets(group),
+      admin.groupOffsets(group).then((rows) => withLogStarts(admin, rows)),
       hasJobs ? jobsOf(admin, group, flags.jobs === true) : undefined,
     ])
-    // A share group continues at the log start offset by itself.
-    const overtaken = await findOvertaken(admin, group.type === 'share' ? [] : offsets)
-    for (const warning of overtakenWarnings(groupId, offsets, overtaken)) printWarning(warning)
+    const isShare = group.type === 'share'
+    for (const warning of lagWarnings(offsets, isShare)) printWarning(warning)
     if (flags.json === true) {
       const { groupId: name, members, ...rest } = group
       const partitions = offsets.map((row) => ({
         ...toJson(row),
-        overtaken: overtaken.get(partitionName(row)),
+        overtaken: isShare ? undefined : overtakingOf(row),
       }))
       return printJson({ group: name, ...rest, members, partitions, jobs })
     }

@@ -31,7 +31,10 @@ export function addConsume(root: Command): void {
     .addOption(selection('--filter <TERMS>', "only records whose fields match, such as 'value.cents > 500'"))
     .option('-n, --count <N>', 'stop after this number of records', values.integer('The count', 1))
     .option('--format <FORMAT>', 'the format of a record, see below (default: %v\\n)')
-    .option('--exit-at-end', 'stop at the end offsets that the partitions had when the command started')
+    .option(
+      '--exit-at-end',
+      'stop where the partitions ended when the command started, or at an open transaction',
+    )
     .addOption(isolationOption())
     .addHelpText(
       'after',
@@ -44,7 +47,10 @@ FORMAT, as in kcat:
 
 On a terminal, binary data and control characters appear as \\xHH. A pipe gets the exact bytes.`,
     )
-    .action(async (topic, options) => (await import('../commands/consume.ts')).runConsume(topic, options))
+    .action(async (topic, options, command: Command) => {
+      const hasIsolation = command.getOptionValueSource('isolation') !== 'default'
+      await (await import('../commands/consume.ts')).runConsume(topic, { ...options, hasIsolation })
+    })
 }
 
 /** A group would commit the records that are left out. */

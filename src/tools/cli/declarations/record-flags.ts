@@ -7,7 +7,7 @@ export const registryHelp =
   'the schema registry (default: SCHEMA_REGISTRY_URL, that of the context or --command-config, or http://127.0.0.1:8081 for the cluster at 127.0.0.1:9092)'
 
 export function isolationOption(): Option {
-  return new Option('--isolation <LEVEL>', 'with read_committed, leave out records of aborted transactions')
-    .choices(['read_uncommitted', 'read_committed'])
-    .default('read_uncommitted')
+  return new Option('--isolation <LEVEL>', 'with read_uncommitted, also read open and aborted transactions')
+    .choices(['read_committed', 'read_uncommitted'])
+    .default('read_committed')
 }

@@ -58,3 +58,16 @@ t.test('records are filtered by fields of JSON, of schemas and by headers, in an
   ])
     await t.rejects(offsets(filter), /"status":400.*the filter is invalid at/, filter)
 })
+
+t.test('a filter fails at a record that it cannot read, unless another term rules it out', async (t) => {
+  const http = await startHttp(t)
+  const values = { unknown: Buffer.from([0, 0, 0, 0, 9, 2]), binary: Buffer.from([8, 255]) }
+  await http.client
+    .producer()
+    .sendAll(Object.entries(values).map(([key, value]) => ({ topic: 'orders', key, value })))
+  const read = (filter: string) => getPage(http.url, `filter=${encodeURIComponent(filter)}`)
+  await t.rejects(read('value.cents > 5'), /"status":400.*value at offset 0 of partition 0: schema 9 is not/)
+  await t.rejects(read('value.cents != 5 key = binary'), /value at offset 1 of partition 0: it is binary/)
+  t.match(await read('value.cents > 5 key = other'), { records: [] })
+  t.match(await read('value != null'), { records: [{ offset: 0 }, { offset: 1 }] })
+})

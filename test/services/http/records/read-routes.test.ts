@@ -42,7 +42,7 @@ t.test('the newest records of 300 partitions come first, and `previous` leads ba
   t.match(await request('GET', `${records}?partition=1&cursor=${first.next}`), { status: 400 })
 })
 
-t.test('read_committed leaves out aborted transactions and stops at an open one', async (t) => {
+t.test('a read leaves out aborted transactions, and a page says where an open one stops it', async (t) => {
   const { client, request } = await start(t, 1, 1)
   const producer = client.producer({ transactionalId: 'a' })
   const aborted = producer.transaction()
@@ -51,9 +51,12 @@ t.test('read_committed leaves out aborted transactions and stops at an open one'
   const open = producer.transaction()
   await open.send({ topic: 'orders', value: 'open' })
   const read = async (query: string) => valuesOf((await request('GET', `${records}?${query}`)).body)
-  t.strictSame(await read(''), ['0', 'aborted', 'open'])
-  t.strictSame(await read('isolation=read_committed'), ['0'])
-  t.strictSame(await read('isolation=read_committed&order=newest'), ['0'])
+  t.strictSame(await read('isolation=read_uncommitted'), ['0', 'aborted', 'open'])
+  t.strictSame(await read(''), ['0'])
+  t.strictSame(await read('order=newest'), ['0'])
+  const page = async (query = '') => (await request('GET', `${records}/page?${query}`)).body
+  t.match(await page(), { more: false, heldBack: [{ partition: 0, from: 3, to: 4 }] })
+  t.notOk('heldBack' in Object(await page('isolation=read_uncommitted')))
   await open.abort()
 })
 

@@ -98,3 +98,74 @@ t.test('records are searched and filtered, also by their decoded fields', async 
   t.match(await run('consume searched --filter n'), { code: 2, stderr: /filter is invalid/ })
   t.match(await run('consume searched --search a --group g'), { code: 2, stderr: /cannot be used with/ })
 })
+
+t.test('a filter decodes the values that name a schema, or fails', async (t) => {
+  await admin.createTopics([{ name: 'encoded', partitions: 1 }])
+  await schema('register e -', '{"type":"record","name":"E","fields":[{"name":"n","type":"int"}]}')
+  await run(`produce encoded --value-schema e ${registry}`, '{"n":0}\n{"n":712}')
+  const env = { SCHEMA_REGISTRY_URL: cluster.brokers[0]?.http ?? '' }
+  const line = 'consume encoded --exit-at-end --format %o'
+  const withRegistry = (flags: string) =>
+    lograft(['-b', cluster.bootstrap.join(), ...`${line} ${flags}`.split(' ')], { env })
+  t.match(await withRegistry('--filter value.n>1'), { code: 0, stdout: /^1$/, stderr: /^$/ })
+  t.match(await withRegistry('--search 712'), { code: 0, stdout: /^1$/ })
+  t.match(await run(`${line} --filter value.n>1`), { code: 2, stderr: /schemas need --registry/ })
+  t.match(await run(`${line} --search 712`), { code: 0, stderr: /searched undecoded/ })
+  await producer.send({ topic: 'encoded', value: Buffer.from([0, 0, 0, 9, 9, 1]) })
+  await producer.send({ topic: 'encoded', value: Buffer.from([8, 255]) })
+  t.match(await withRegistry('--filter value.n!=0'), {
+    code: 1,
+    stdout: /^1$/,
+    stderr: /cannot read the value at offset 2 .*could not read 2 records/s,
+  })
+})
+
+t.test('consume skips aborted transactions, and says where an open one ends it', async (t) => {
+  await admin.createTopics([{ name: 'paid', partitions: 1 }])
+  const bank = client.producer({ transactionalId: 'bank' })
+  const begin = async (value: string) => {
+    const transaction = bank.transaction()
+    await transaction.send({ topic: 'paid', value })
+    return transaction
+  }
+  await (await begin('a')).commit()
+  await (await begin('x')).abort()
+  await (await begin('b')).commit()
+  await (await begin('y')).abort()
+  const open = await begin('c')
+  await producer.send({ topic: 'paid', value: 'd' })
+  const consume = (flags = '') => run(`consume paid --exit-at-end --format %v ${flags}`.trim())
+  const held = /open transaction holds back the last 2 offsets of partition 0 of paid/
+  t.match(await consume(), { code: 0, stdout: /^ab$/, stderr: held })
+  t.match(await consume('--from -1'), { stdout: /^b$/, stderr: held })
+  t.match(await consume('--count 2'), { stdout: /^ab$/, stderr: /^$/ })
+  t.match(await consume('--isolation read_uncommitted'), { stdout: /^axbycd$/, stderr: /^$/ })
+  await open.commit()
+  await cluster.records('paid', { count: 4 })
+  t.match(await consume(), { stdout: /^abcd$/, stderr: /^$/ })
+})
+
+t.test('consume warns if records since its start time may have been deleted', async (t) => {
+  await fill('replayed')
+  const consume = (at: number, flags = '') =>
+    run(`consume replayed --exit-at-end --from @${at} ${flags}`.trim())
+  t.equal((await consume(now - 1000)).stderr, '')
+  await admin.deleteRecords([{ topic: 'replayed', partition: 1, before: 1 }])
+  t.match(await consume(now), { code: 0, stderr: /deleted from partition 1 of replayed.*begins at offset 1/ })
+  t.equal((await consume(now + 2)).stderr, '')
+  await admin.resetOffsets('replayers', { topics: ['replayed'], to: 'end' })
+  t.equal((await consume(now, '--group replayers')).stderr, '', 'the time does not apply')
+  await admin.deleteRecords([{ topic: 'replayed', partition: 0, before: 'end' }])
+  t.match(await consume(now + 2), { stderr: /partition 0 has no record left/ })
+})
+
+t.test('a group is described with its added partitions', async (t) => {
+  await fill('grown')
+  await admin.resetOffsets('growers', { topics: ['grown'], to: 'end' })
+  await admin.createPartitions('grown', 4)
+  await clientFor(t, cluster).producer().send({ topic: 'grown', partition: 3, value: 'waits' })
+  t.match(await run('group describe growers'), {
+    stdout: /grown +2 +- +0 +-.*\n +grown +3 +- +1 +-/,
+    stderr: /no committed offset in partition 3 of grown, so its lag leaves out 1 record/,
+  })
+})

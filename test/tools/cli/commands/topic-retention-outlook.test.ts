@@ -198,17 +198,14 @@ t.test('a snapshot whose following records are deleted causes warnings', async (
   })
 })
 
-t.test(
-  'a group that retention has overtaken is told what it has lost, and how to read the rest',
-  async (t) => {
-    await admin.createTopics([{ name: 'invoices' }])
-    await write('invoices', '1', '2', '3', '4', '5')
-    await admin.resetOffsets('accounting', { topics: ['invoices'], to: 1 })
-    await admin.deleteRecords([{ topic: 'invoices', partition: 0, before: 2 }])
-    const { stdout, stderr } = await run('group', 'describe', 'accounting', '--json')
-    t.match(JSON.parse(stdout).partitions, [{ lag: 4, overtaken: { logStart: 2, deleted: 1, retained: 3 } }])
-    t.match(stderr, /includes 1 deleted record.*skips 3 retained records/)
-    await run(...(/`lograft (.*)`/.exec(stderr)?.[1]?.split(' ') ?? []))
-    t.equal((await run('group', 'describe', 'accounting')).stderr, '')
-  },
-)
+t.test('a group that retention has overtaken is told what it has lost', async (t) => {
+  await admin.createTopics([{ name: 'invoices' }])
+  await write('invoices', '1', '2', '3', '4', '5')
+  await admin.resetOffsets('accounting', { topics: ['invoices'], to: 1 })
+  await admin.deleteRecords([{ topic: 'invoices', partition: 0, before: 2 }])
+  const { stdout, stderr } = await run('group', 'describe', 'accounting', '--json')
+  t.match(JSON.parse(stdout).partitions, [{ lag: 4, overtaken: { logStart: 2, deleted: 1, retained: 3 } }])
+  t.match(stderr, /includes 1 deleted record, which the group has not read\n$/)
+  await admin.resetOffsets('accounting', { to: 'beginning' })
+  t.equal((await run('group', 'describe', 'accounting')).stderr, '')
+})

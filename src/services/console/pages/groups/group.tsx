@@ -3,13 +3,21 @@
 import { choiceParameter, linkTo, navigate, parseAddress } from '../../address.ts'
 import { call, type ResponseFrom, useRoute } from '../../api/call.ts'
 import { defaultPollMs } from '../../api/use-query.ts'
-import { formatCompact, formatCount, formatDuration, isKnown, sum, unknownValue } from '../../text/format.ts'
+import {
+  formatCompact,
+  formatCount,
+  formatDuration,
+  isKnown,
+  plural,
+  sum,
+  unknownValue,
+} from '../../text/format.ts'
 import { visibleText } from '../../text/visible.ts'
 import { Chart } from '../../ui/chart.tsx'
 import { DeleteButton } from '../../ui/delete-button.tsx'
 import { DialogButton } from '../../ui/dialog.tsx'
 import { Page, Stat, Stats, Tabs } from '../../ui/page.tsx'
-import { Badge, Empty, Loaded } from '../../ui/states.tsx'
+import { Badge, Empty, Loaded, Notice } from '../../ui/states.tsx'
 import { type Column, currentPaging, PagedTable } from '../../ui/table.tsx'
 import { Count, NameLink, Text } from '../../ui/text.tsx'
 import { showToast } from '../../ui/toast.tsx'
@@ -20,6 +28,7 @@ import { ResetOffsets } from './reset-offsets.tsx'
 
 type Group = ResponseFrom<'GET /api/groups/:group'>
 type Member = Group['members'][number]
+type Progress = Group['partitions'][number]
 
 const tabs = ['offsets', 'members'] as const
 
@@ -56,6 +65,7 @@ function ConsumerGroup({ group }: { group: Group }) {
   return (
     <>
       <Totals group={group} />
+      <LagNotices partitions={group.partitions} />
       <LagChart group={group.groupId} />
       <Tabs ids={tabs} current={tab} />
       <div class="card">{tab === 'offsets' ? <Offsets group={group} /> : <Members group={group} />}</div>
@@ -125,10 +135,37 @@ function DeleteGroupButton({ group }: { group: Group }) {
 /** A queue whose oldest job is delayed is not behind. */
 const ageLabel = (type: Group['type']): string => (type === 'share' ? 'Oldest job' : 'Time behind')
 
+const deletedIn = ({ committed, start }: Progress): number =>
+  isKnown(committed) ? Math.max(0, start - committed) : 0
+const waitingIn = ({ committed, start, end }: Progress): number => (isKnown(committed) ? 0 : end - start)
+
+/** Says where the lag is not what the group has left to read. */
+function LagNotices({ partitions }: { partitions: readonly Progress[] }) {
+  const deleted = sum(partitions.map(deletedIn))
+  const waiting = partitions.map(waitingIn).filter((records) => records > 0)
+  return (
+    <>
+      {deleted > 0 && (
+        <Notice tone="warning">
+          The lag includes {plural(deleted, 'deleted record')}, which the group has not read.
+        </Notice>
+      )}
+      {waiting.length > 0 && (
+        <Notice tone="warning">
+          The group has no committed offset in {plural(waiting.length, 'partition')}, so its lag leaves out{' '}
+          {plural(sum(waiting), 'record')} there.
+        </Notice>
+      )}
+    </>
+  )
+}
+
 function Totals({ group }: { group: Group }) {
   const { partitions } = group
   const ages = partitions.map(({ lagSeconds }) => lagSeconds).filter(isKnown)
-  const isIncomplete = partitions.some(({ committed, lag }) => isKnown(committed) && !isKnown(lag))
+  const isIncomplete = partitions.some((row) =>
+    isKnown(row.committed) ? !isKnown(row.lag) : waitingIn(row) > 0,
+  )
   return (
     <Stats>
       <Stat label="Lag">

@@ -120,7 +120,10 @@ export function ResetOffsets({ group, onClose }: { group: Group; onClose: () => 
 const previewRowsMax = 200
 
 function Preview({ changes, isShare }: { changes: Changes; isShare: boolean }) {
-  const shifts = changes.filter(({ from }) => isKnown(from)).map(({ from, to }) => to - from)
+  // The group cannot read deleted records anyway, so it does not skip them.
+  const shifts = changes
+    .filter(({ from }) => isKnown(from))
+    .map(({ from, to, start }) => to - Math.max(from, start))
   // `sum` leaves out negative numbers.
   const [skipped, repeated] = [sum(shifts), sum(shifts.map((shift) => -shift))]
   return (

@@ -38,6 +38,7 @@ export async function exportRecords({
   let body = new Blob()
   let [records, scanned, deleted, lossy] = [0, 0, 0, 0]
   let cursor: string | null = null
+  let isHeldBack = false
   do {
     const page = await readPage(cursor, Math.min(pageSize, limit - records))
     const lines = page.records.map((record) => format.line(record))
@@ -46,6 +47,8 @@ export async function exportRecords({
     scanned += page.scanned
     deleted += sum(page.gaps.map(({ from, to }) => to - from))
     if (!format.isLoadable) lossy += page.records.filter(isLossy).length
+    // The newest records are on the first page or on the last, depending on the order.
+    if (order === 'oldest' || cursor === null) isHeldBack = page.heldBack !== undefined
     cursor = page.more ? page.next : null
     onProgress(records, scanned)
   } while (cursor !== null && records < limit && body.size < exportBytesMax)
@@ -53,6 +56,7 @@ export async function exportRecords({
   const omissions = [
     cursor !== null && `The limit of ${reached} was reached before the end of the topic.`,
     deleted > 0 && `${plural(deleted, 'offset')} had been deleted.`,
+    isHeldBack && 'An open transaction holds back the newest records.',
     lossy > 0 && `Binary data of ${plural(lossy, 'record')} was lost as text: decode as Automatic or Base64.`,
   ]
   const file = new Blob([format.head, body], { type: format.mediaType })

@@ -1,15 +1,16 @@
 /** The newest records of a topic, as they arrive. */
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import { linkWith, navigate } from '../../address.ts'
 import { urlOf } from '../../api/call.ts'
 import { type ApiError, asApiError } from '../../api/request.ts'
-import { followTail } from '../../api/tail.ts'
+import { followTail, type Gap, resetStatus } from '../../api/tail.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { Card } from '../../ui/page.tsx'
 import { Empty, Message, Notice } from '../../ui/states.tsx'
+import { Gaps } from './gaps.tsx'
 import { currentSelection, isSearching } from './record-options.tsx'
 import { RecordTable } from './record-table.tsx'
-import { parseRecord, type ShownRecord } from './shown-record.ts'
+import { parseRecord, recordId, type ShownRecord } from './shown-record.ts'
 
 const shownMax = 100
 const renderMs = 500
@@ -19,12 +20,17 @@ const renderMs = 500
  */
 const arrivalsMax = 500
 const overloadPauseMs = 2000
+const reconnectMs = 500
+const reconnectMsMax = 5000
 
 interface Tail {
   readonly records: readonly ShownRecord[]
+  readonly gaps: readonly Gap[]
   readonly isSkipping: boolean
   readonly error: ApiError | null
 }
+
+const emptyTail: Tail = { records: [], gaps: [], isSkipping: false, error: null }
 
 function useVisibility(): boolean {
   const [isVisible, setVisible] = useState(!document.hidden)
@@ -36,45 +42,67 @@ function useVisibility(): boolean {
   return isVisible
 }
 
-/** Follows a tail, except while the tab is hidden. */
-function useTail(url: string): Tail & { readonly restart: () => void } {
-  const [tail, setTail] = useState<Tail>({ records: [], isSkipping: false, error: null })
+/** A broker that is down, or a partition without a leader, will return. */
+const isTransient = ({ status }: ApiError): boolean => status === 0 || status >= 500
+
+/** Follows a tail. After a hidden tab or an outage, it continues where it has stopped. */
+function useTail(url: string): Tail & { readonly reconnect: () => void } {
+  const [tail, setTail] = useState(emptyTail)
   const [restarts, setRestarts] = useState(0)
   const restart = (): void => setRestarts((before) => before + 1)
+  const update = (change: (before: Tail) => Partial<Tail>): void =>
+    setTail((before) => ({ ...before, ...change(before) }))
   const isVisible = useVisibility()
-  useEffect(() => setTail({ records: [], isSkipping: false, error: null }), [url])
+  const progress = useRef({ cursor: null as string | null, failures: 0 }).current
   useEffect(() => {
     if (!isVisible) return undefined
     const controller = new AbortController()
-    let records: ShownRecord[] = []
     let arrived: string[] = []
     let pause = 0
     const render = (): void => {
       if (arrived.length === 0) return
-      records = [...arrived.slice(-shownMax).reverse().map(parseRecord), ...records].slice(0, shownMax)
+      const newest = arrived.slice(-shownMax).reverse().map(parseRecord)
+      const ids = new Set(newest.map(recordId))
       arrived = []
-      setTail((before) => ({
-        ...before,
-        records,
-        isSkipping: before.isSkipping || controller.signal.aborted,
+      // After an overload, the tail starts with records that may be shown already.
+      update(({ records }) => ({
+        records: [...newest, ...records.filter((record) => !ids.has(recordId(record)))].slice(0, shownMax),
       }))
     }
     const renders = setInterval(render, renderMs)
-    setTail((before) => ({ ...before, error: null }))
-    followTail(url, controller.signal, (record) => {
-      if (arrived.push(record) !== arrivalsMax) return
-      controller.abort()
-      pause = window.setTimeout(restart, overloadPauseMs)
-    }).catch((error) => {
-      if (!controller.signal.aborted) setTail((before) => ({ ...before, error: asApiError(error) }))
+    followTail(url, progress.cursor, controller.signal, {
+      onCursor(cursor) {
+        progress.cursor = cursor
+        if (progress.failures > 0) update(() => ({ error: null }))
+        progress.failures = 0
+      },
+      onGap: (gap) => update(({ gaps }) => ({ gaps: [gap, ...gaps].slice(0, shownMax) })),
+      onRecord(record) {
+        if (arrived.push(record) < arrivalsMax) return
+        controller.abort()
+        progress.cursor = null
+        update(() => ({ isSkipping: true }))
+        pause = window.setTimeout(restart, overloadPauseMs)
+      },
+    }).catch((thrown) => {
+      if (controller.signal.aborted) return
+      const error = asApiError(thrown)
+      const pauseMs = Math.min(reconnectMs * 2 ** progress.failures++, reconnectMsMax)
+      update(() => ({ error }))
+      if (isTransient(error)) pause = window.setTimeout(restart, pauseMs)
     })
     return () => {
       controller.abort()
       clearInterval(renders)
       clearTimeout(pause)
+      render()
     }
   }, [url, isVisible, restarts])
-  return { ...tail, restart }
+  const reconnect = (): void => {
+    if (tail.error?.status === resetStatus) setTail(emptyTail)
+    restart()
+  }
+  return { ...tail, reconnect }
 }
 
 export function LiveRecords({ topic }: { topic: string }) {
@@ -87,7 +115,12 @@ export function LiveRecords({ topic }: { topic: string }) {
     params: { topic },
     query: { ...selection, ...start },
   })
-  const { records, isSkipping, error, restart } = useTail(url)
+  // The key gives each selection a tail of its own.
+  return <LiveTail key={url} url={url} />
+}
+
+function LiveTail({ url }: { url: string }) {
+  const { records, gaps, isSkipping, error, reconnect } = useTail(url)
   const stop = (
     <button type="button" class="small live" onClick={() => navigate(linkWith({ live: null }))}>
       <Icon name="pause" /> Stop
@@ -99,11 +132,12 @@ export function LiveRecords({ topic }: { topic: string }) {
         {error !== null && (
           <Notice tone="bad">
             <Message text={error.message} />{' '}
-            <button type="button" class="small" onClick={restart}>
+            <button type="button" class="small" onClick={reconnect}>
               Reconnect
             </button>
           </Notice>
         )}
+        <Gaps gaps={gaps} />
         {isSkipping && (
           <Notice tone="info">
             Records arrive faster than they can be shown, so some are skipped. A search narrows them down.

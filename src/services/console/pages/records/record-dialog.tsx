@@ -39,6 +39,7 @@ function RecordDialog(params: { topic: string; partition: number; offset: number
     record: recordId(params),
     key: parameter('key'),
     value: parameter('value'),
+    uncommitted: parameter('uncommitted'),
   })
   const close = (): void => navigate(linkWith({ record: null, 'header-page': null }))
   const [sending, setSending] = useState<ShownRecord | null>(null)

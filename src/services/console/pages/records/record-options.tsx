@@ -8,6 +8,7 @@ import {
   parameter,
 } from '../../address.ts'
 import type { RequestTo } from '../../api/call.ts'
+import { reloadQueries } from '../../api/use-query.ts'
 import { formatTime } from '../../text/format.ts'
 import {
   Checkbox,
@@ -49,6 +50,7 @@ export const currentDecoding = () =>
     headerEncoding: 'auto',
     details: true,
     checkSchema: true,
+    isolation: parameter('uncommitted') === 'true' ? 'read_uncommitted' : 'read_committed',
   }) as const
 
 export const isOnlyPending = (): boolean => parameter('pending') === 'true'
@@ -64,7 +66,6 @@ export function currentSelection() {
     ...(search === '' ? {} : { search }),
     ...(filter === '' ? {} : { filter }),
     ...(isOnlyPending() && { pending: true }),
-    isolation: parameter('committed') === 'true' ? 'read_committed' : 'read_uncommitted',
     maxValueBytes: 500,
   } as const
 }
@@ -133,7 +134,10 @@ export function RecordOptions({ partitions }: { partitions: number }) {
     )
   const submit = (event: SubmitEvent): void => {
     event.preventDefault()
+    const before = location.hash
     apply()
+    // The same search may find other records by now.
+    if (location.hash === before) reloadQueries()
   }
   const startAt = (chosen: string): void =>
     apply({
@@ -182,9 +186,9 @@ export function RecordOptions({ partitions }: { partitions: number }) {
       </div>
       <button type="submit">{start === 'offset' || start === 'time' ? 'Apply' : 'Search'}</button>
       <Checkbox
-        label="Hide uncommitted transactions"
-        value={parameter('committed') === 'true'}
-        onChange={(isOn) => apply({ committed: isOn ? 'true' : null })}
+        label="Show open and aborted transactions"
+        value={parameter('uncommitted') === 'true'}
+        onChange={(isOn) => apply({ uncommitted: isOn ? 'true' : null })}
       />
     </form>
   )

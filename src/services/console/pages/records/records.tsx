@@ -3,13 +3,14 @@ import { useRef } from 'preact/hooks'
 import { linkWith, navigate, parameter } from '../../address.ts'
 import { callForText } from '../../api/call.ts'
 import { useQuery } from '../../api/use-query.ts'
-import { formatCount, plural } from '../../text/format.ts'
+import { formatCount, plural, sum } from '../../text/format.ts'
 import { DialogButton } from '../../ui/dialog.tsx'
 import { Icon } from '../../ui/icon.tsx'
 import { Card } from '../../ui/page.tsx'
 import { Empty, Loaded, Notice } from '../../ui/states.tsx'
 import { DeadLetterTable, PendingSwitch } from './dead-letters.tsx'
 import { ExportDialog } from './export-dialog.tsx'
+import { Gaps } from './gaps.tsx'
 import { LiveRecords } from './live-records.tsx'
 import { AddressedRecord } from './record-dialog.tsx'
 import {
@@ -89,9 +90,10 @@ function RecordPages({ topic }: { topic: string }) {
   return (
     <Card title={query.order === 'newest' ? 'Newest first' : 'Oldest first'} aside={actions}>
       <Loaded query={page}>
-        {({ records, gaps, scanned, more, next, ordered }) => (
+        {({ records, gaps, scanned, more, next, ordered, heldBack }) => (
           <>
             <Gaps gaps={gaps} />
+            <HeldBack ranges={heldBack} />
             {!ordered && (
               <Notice tone="info">
                 There was not enough time to compare all partitions, so later pages may hold records that
@@ -149,18 +151,12 @@ function NoRecords({ isSearch, hasMore }: { isSearch: boolean; hasMore: boolean 
   )
 }
 
-const gapsListedMax = 5
-
-function Gaps({ gaps }: Pick<ShownPage, 'gaps'>) {
-  if (gaps.length === 0) return null
+function HeldBack({ ranges }: { ranges: ShownPage['heldBack'] }) {
+  if (ranges === undefined) return null
   return (
-    <Notice tone="warning">
-      {gaps.slice(0, gapsListedMax).map(({ partition, from, to }) => (
-        <p key={`${partition}-${from}`}>
-          Offsets {formatCount(from)} to {formatCount(to - 1)} of partition {partition} have been deleted.
-        </p>
-      ))}
-      {gaps.length > gapsListedMax && <p>So have {plural(gaps.length - gapsListedMax, 'more range')}.</p>}
+    <Notice tone="info">
+      Open transactions hold back the last {plural(sum(ranges.map(({ from, to }) => to - from)), 'offset')} of{' '}
+      {plural(ranges.length, 'partition')}.
     </Notice>
   )
 }

@@ -5,6 +5,15 @@ import type { FilterTerm, Operator } from '../field-filter.ts'
 export interface DecodedText {
   readonly text: string
   readonly isJson: boolean
+  readonly isBinary: boolean
+  /** Why it could not be decoded by the schema that it names. */
+  readonly schemaError: string | undefined
+}
+
+/** The record may match, but a term cannot read this part of it. */
+export interface Undecided {
+  readonly part: 'key' | 'value'
+  readonly reason: string
 }
 
 /** The parts of a record, which are decoded only when a term names them. */
@@ -13,22 +22,39 @@ export interface FilteredRecord {
   headers(name: string): (string | null)[]
 }
 
-export function matchesFilter(terms: readonly FilterTerm[], record: FilteredRecord): boolean {
-  const parsed: { key?: unknown; value?: unknown } = {}
-  const fieldsOf = ({ part, path }: FilterTerm): unknown[] => {
-    if (part === 'header') return record.headers(path.join('.'))
-    parsed[part] ??= jsonOf(record.content(part))
-    return valuesAt(parsed[part], path)
+export function matchesFilter(terms: readonly FilterTerm[], record: FilteredRecord): boolean | Undecided {
+  const parts: Partial<Record<'key' | 'value', { content: DecodedText | null; json: unknown }>> = {}
+  const partOf = (part: 'key' | 'value') => {
+    if (parts[part] !== undefined) return parts[part]
+    const content = record.content(part)
+    parts[part] = { content, json: jsonOf(content) }
+    return parts[part]
   }
-  return terms.every((term) => {
-    const { operator, operand } = term
-    const fields = fieldsOf(term)
+  let undecided: Undecided | undefined
+  const isMatch = terms.every((term) => {
+    const { part, path, operator, operand } = term
+    const reason = part === 'header' ? undefined : whyUnreadable(partOf(part).content, term)
+    if (part !== 'header' && reason !== undefined) {
+      undecided ??= { part, reason }
+      return true
+    }
+    const fields = part === 'header' ? record.headers(path.join('.')) : valuesAt(partOf(part).json, path)
     const isFound =
       operand === null
         ? fields.length === 0 || fields.includes(null)
         : fields.some((field) => field !== null && satisfies(field, operator, operand))
     return operator === '!=' ? !isFound : isFound
   })
+  return isMatch && (undecided ?? true)
+}
+
+/** Whether a key or value is null shows without decoding it. */
+function whyUnreadable(content: DecodedText | null, { path, operand }: FilterTerm): string | undefined {
+  if (content === null || (path.length === 0 && operand === null)) return undefined
+  return (
+    content.schemaError ??
+    (content.isBinary && path.length > 0 ? 'it is binary, and names no schema' : undefined)
+  )
 }
 
 function jsonOf(content: DecodedText | null): unknown {

@@ -12,7 +12,7 @@ import { isCompact } from '../../../registry/json-span.ts'
 import type { ValueCodec } from '../../../registry/value-codec.ts'
 import type { FieldDetails, ReadEncoding } from '../../operations/records.ts'
 import { type RecordFormat, type SchemaName, schemaNameOf, type TopicSubjects } from '../scan-results.ts'
-import { matchesFilter } from './filter-match.ts'
+import { matchesFilter, type Undecided } from './filter-match.ts'
 import { depthMax, isTooDeep } from './json-depth.ts'
 import { SchemaCheck } from './schema-check.ts'
 
@@ -58,19 +58,23 @@ export class RecordRenderer {
     this.#jsonSearch = /[,:[\]{}]/.test(search) ? withoutLayout(search) : null
   }
 
-  matches(record: RecordView): boolean {
+  matches(record: RecordView): boolean | Undecided {
     return this.#matchesSearch(record) && this.#matchesFilter(record)
   }
 
   /** Fields are found in whatever encoding the record is returned. Only integers cannot be detected. */
-  #matchesFilter(record: RecordView): boolean {
+  #matchesFilter(record: RecordView): boolean | Undecided {
     const format = this.#format
     if (format.filter.length === 0) return true
     const encodingOf = (part: 'key' | 'value' | 'header') => (format[part] === 'integer' ? 'integer' : 'auto')
     return matchesFilter(format.filter, {
       content: (side) => {
-        const field = this.#bySchema(record, side, encodingOf(side)) ?? plain(record[side], encodingOf(side))
-        return field && { text: field.text, isJson: field.encoding === 'json' || field.encoding === 'schema' }
+        const named = this.#bySchema(record, side, encodingOf(side))
+        const field = named ?? plain(record[side], encodingOf(side))
+        if (field === null) return null
+        const { text, encoding } = field
+        const isJson = encoding === 'json' || encoding === 'schema'
+        return { text, isJson, isBinary: encoding === 'base64', schemaError: named?.error }
       },
       headers: (name) =>
         record.headers
@@ -150,7 +154,9 @@ export class RecordRenderer {
     const decoder = this.#decoderOf(schemaNameOf(side, named.schema))
     // With `auto`, id 0 means no schema: ids begin at 1, and a small 64-bit integer also starts with five zeros.
     if (typeof decoder !== 'object')
-      return encoding === 'auto' && named.schema === 0 ? null : failed(decoder ?? '')
+      return encoding === 'auto' && named.schema === 0
+        ? null
+        : failed(decoder ?? `schema ${named.schema} cannot be used`)
     const { schemaId, schemaType, codec } = decoder
     if (typeof codec === 'string') return failed(`schema ${schemaId} cannot be used: ${codec}`)
     try {

@@ -78,7 +78,7 @@ function scanRange(
       if (record.offset < from || record.offset >= to) continue
       scanned++
       frontier = record.timestamp
-      if (omitted.has(record.offset) || !renderer.matches(record)) continue
+      if (omitted.has(record.offset) || !isSelected(renderer, partition, record)) continue
       const text = renderer.render(partition, record, batch.leaderEpoch(bytes, at))
       texts.push(text)
       jsonBytes += Buffer.byteLength(text)
@@ -87,6 +87,17 @@ function scanRange(
     }
   }
   return finish(isForward ? to : from)
+}
+
+/** @throws RecordFault if the filter cannot read the record, because the result would pass for complete */
+function isSelected(renderer: RecordRenderer, partition: number, record: RecordView): boolean {
+  const verdict = renderer.matches(record)
+  if (typeof verdict === 'boolean') return verdict
+  // The scan is repeated with the missing schemas.
+  if (renderer.missingSchemas.size > 0) return false
+  throw new RecordFault(
+    `the filter cannot read the ${verdict.part} at offset ${record.offset} of partition ${partition}: ${verdict.reason}`,
+  )
 }
 
 function recordsOf(partition: number, bytes: Buffer, at: number): RecordView[] {
