@@ -18,20 +18,23 @@ export function noticeMsOf(retentionMs: number): number {
 }
 
 /**
- * How long an expired segment that spans `spanMs` may wait for a notice period to end. One that spans more than the
- * grace is late in any case, because of `segment.ms` or an earlier retention, so it may wait for the whole period.
+ * The most time that a segment may span. It leaves a part of the grace for the notice period, unless that would take
+ * more than about fourteen segments for each `retention.ms`.
  */
-export function graceLeftMsOf(retentionMs: number, spanMs: number): number {
-  const graceMs = graceMsOf(retentionMs)
-  const leftMs = spanMs > graceMs ? Infinity : Math.max(0, graceMs - deletionMsMin - spanMs)
-  return Math.min(noticeMsOf(retentionMs), leftMs)
-}
-
-/** The most time that a segment may span. */
 export function rollWindowMsOf(retentionMs: number): number {
   if (retentionMs === Infinity) return Infinity
   const graceMs = graceMsOf(retentionMs)
-  return Math.floor(graceMs - Math.max(deletionMsMin + noticeMsOf(retentionMs), graceMs / 10))
+  const longestMs = graceMs - Math.max(deletionMsMin, graceMs / 10)
+  const besideNoticeMs = graceMs - deletionMsMin - noticeMsOf(retentionMs)
+  return Math.floor(Math.min(longestMs, Math.max(besideNoticeMs, 0.075 * retentionMs)))
+}
+
+/** How long a record may outlive `retention.ms` if its offset was listed. */
+export function listedGraceMsOf(retentionMs: number): number {
+  return Math.max(
+    graceMsOf(retentionMs),
+    rollWindowMsOf(retentionMs) + noticeMsOf(retentionMs) + deletionMsMin,
+  )
 }
 
 /** The segment size with which a partition exceeds `retention.bytes` by at most a tenth. */

@@ -2,7 +2,7 @@
  * The offsets that ListOffsets has recently given out for one partition. A job such as Spark's plans with them and
  * fetches seconds later, so retention spares them for a notice period (docs/internals/retention.md).
  */
-import { graceLeftMsOf } from '../../config/retention-schedule.ts'
+import { noticeMsOf } from '../../config/retention-schedule.ts'
 import { decideRetention, retentionStart } from '../../log/retention.ts'
 import type { RetentionPlan } from './outlook.ts'
 
@@ -39,12 +39,10 @@ export class ListedOffsets {
  */
 export function overdueStart({ decisions, limits, nowMs, ends }: RetentionPlan, slackBytes: number): number {
   const segments = decisions.map(({ segment }) => segment)
-  const [oldest] = segments
-  if (oldest === undefined) return 0
   const { retentionMs, retentionBytes } = limits
   const relaxed = {
     ...limits,
-    retentionMs: retentionMs + graceLeftMsOf(retentionMs, oldest.lastAppendMs - oldest.firstAppendMs),
+    retentionMs: retentionMs + noticeMsOf(retentionMs),
     retentionBytes: retentionBytes + slackBytes,
   }
   return retentionStart(decideRetention(segments, relaxed, nowMs, ends), 0)

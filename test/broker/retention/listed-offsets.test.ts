@@ -2,7 +2,7 @@
 import t from 'tap'
 import type { Position } from '../../../client/client.ts'
 import { ListedOffsets } from '../../../src/broker/retention/listed-offsets.ts'
-import { graceLeftMsOf, noticeMsOf, rollWindowMsOf } from '../../../src/config/retention-schedule.ts'
+import { graceMsOf, listedGraceMsOf, rollWindowMsOf } from '../../../src/config/retention-schedule.ts'
 import { TieredCluster } from '../../remote/upload/fixture.ts'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
 
@@ -112,10 +112,32 @@ for (const cause of ['trim', 'full disk'] as const) {
   )
 }
 
-t.test('a segment of one roll window has the whole notice period', async (t) => {
-  for (const retentionMs of [0, 10_000, 60_000, 600_000, 3_600_000, 604_800_000])
-    t.equal(graceLeftMsOf(retentionMs, rollWindowMsOf(retentionMs)), noticeMsOf(retentionMs))
-  t.equal(graceLeftMsOf(60_000, 4000), 0, 'a longer one has less')
+t.test('a retention of a minute has few segments, and still the whole notice period', (t) =>
+  SimulatedCluster.run({ brokers: 1 }, async (cluster) => {
+    await cluster.start()
+    await cluster.createTopic('orders', 1, { 'retention.ms': '60s' })
+    const { gone, ageMsMax, start } = await goneWhileWriting(cluster, 80, 'beginning')
+    t.same(gone, [])
+    t.ok(start > 0 && ageMsMax <= 69_000, `log start ${start}, at most ${ageMsMax} ms old`)
+    t.ok(((await retentionOf(cluster))?.segments.length ?? Infinity) <= 18)
+  }),
+)
+
+t.test('every retention has at most seventeen roll windows, which end within the grace', async (t) => {
+  const retentions = Array.from({ length: 200 }, (_, step) => Math.round(1000 * 1.08 ** step))
+  const where = (isWrong: (ms: number) => boolean) => retentions.filter(isWrong)
+  t.same(
+    where((ms) => ms / rollWindowMsOf(ms) > 17),
+    [],
+  )
+  t.same(
+    where((ms) => rollWindowMsOf(ms) + 2000 > graceMsOf(ms)),
+    [],
+  )
+  t.same(
+    where((ms) => (ms <= 10_000 || ms >= 45 * 60_000) && listedGraceMsOf(ms) > graceMsOf(ms)),
+    [],
+  )
 })
 
 t.test('beyond their limit, listings are merged without releasing an offset early', async (t) => {
