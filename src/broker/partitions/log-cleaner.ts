@@ -16,6 +16,8 @@ import type { WorkerThread } from '../../io/worker-thread.ts'
 import type { Clock } from '../../io/world.ts'
 import type { CompactionBacklog, CompactionLimits, MalformedBatches } from '../../log/compaction/options.ts'
 import type { AgedSegment } from '../../log/segment/summary.ts'
+import { featureLevels, isEnabled } from '../../machines/cluster/features.ts'
+import type { ClusterState } from '../../machines/cluster/state.ts'
 import { describeHolders } from '../../protocol/compaction-holders.ts'
 import type { RecompressionOutcome, RecompressionTask } from '../../records/recompression-thread.ts'
 import type { SpaceState } from '../../replica/replica-space.ts'
@@ -34,6 +36,7 @@ export interface LogCleanerOptions {
   readonly timeOf: (partition: Partition) => PartitionTime
   readonly loopBudget: LoopBudget
   readonly settings: Settings
+  readonly image: Readonly<ClusterState>
   /** The memory that this process may use. */
   readonly memoryBytes: number
   readonly partitions: Pick<HostedPartitions, 'all'>
@@ -216,7 +219,7 @@ export class LogCleaner extends BackgroundLoop {
 
   /** Runs one round of compaction on a partition. Resolves with whether anything was compacted. */
   async #clean(partition: Partition): Promise<boolean> {
-    const { clock, loopBudget, recompressionThread, onEvent } = this.#options
+    const { clock, image, loopBudget, recompressionThread, onEvent } = this.#options
     const { name, replica } = partition
     const startMs = clock.monotonic()
     const { deleteRetentionMs } = partition.settings
@@ -231,6 +234,8 @@ export class LogCleaner extends BackgroundLoop {
         expiryTimeOf,
         deleteRetentionMs,
         removalOffset: this.#options.removalOffsets.of(partition).offset,
+        removesKeyless: !keepsKeylessRecords(image),
+        storesMarkerBytes: isEnabled(image, 'markerBytes'),
         keyMapBytesMax: this.memoryUse.bytesMax,
         onKeyMap: (bytes) => {
           this.#keyMapBytes = bytes
@@ -315,14 +320,29 @@ export class LogCleaner extends BackgroundLoop {
   }
 }
 
-/** Whether the uncompacted part of a log exceeds `min.cleanable.dirty.ratio` or `max.compaction.lag.ms`. */
+/** Replicas must agree, so records without a key stay only once no broker of the cluster would remove them. */
+function keepsKeylessRecords(image: Readonly<ClusterState>): boolean {
+  return (
+    isEnabled(image, 'keylessRecords') ||
+    [...image.brokers.values()].every(({ maxLevel }) => maxLevel >= featureLevels.keylessRecords)
+  )
+}
+
+/**
+ * Whether the uncompacted part of a log exceeds `min.cleanable.dirty.ratio` or `max.compaction.lag.ms`.
+ *
+ * A transaction marker outlives two rounds. If markers always counted as clean, each round of a log with small
+ * transactions would wait longer than the last. So they count only until they can have expired, which keeps the extra
+ * rounds `delete.retention.ms` apart.
+ */
 export function isCompactionDue(
-  { dirtyRatio, dirtySinceMs }: CompactionBacklog,
+  { dirtyRatio, dirtyRatioWithoutMarkers = dirtyRatio, dirtySinceMs }: CompactionBacklog,
   settings: TopicSettings,
   nowMs: number,
 ): boolean {
-  const isLate = dirtySinceMs !== null && nowMs - dirtySinceMs > settings.maxCompactionLagMs
-  return isLate || dirtyRatio > settings.minCleanableDirtyRatio
+  const dirtyMs = nowMs - (dirtySinceMs ?? nowMs)
+  const ratio = dirtyMs >= settings.deleteRetentionMs ? dirtyRatioWithoutMarkers : dirtyRatio
+  return dirtyMs > settings.maxCompactionLagMs || ratio > settings.minCleanableDirtyRatio
 }
 
 export function compactionLimitsOf(

@@ -67,6 +67,7 @@ export const replicaEntries: readonly LayoutEntry[] = [
   ['damaged-segments', 'log/damage', false, 'yes', 'The segments with damaged batches that await repair. Without it, the scrubber finds them again.'],
   ['compacted-offset', 'log/compaction', false, 'yes', 'How far the log is compacted. Without it, the log is compacted again.'],
   ['removal-offset', 'log/compaction', true, 'yes', 'How far tombstones may have been removed, by which a restored follower is recognized.'],
+  ['marker-bytes', 'log/compaction', false, 'yes', 'How much of the compacted part consists of transaction markers. Without it, the next compaction comes later.'],
   ['<offset>-<end offset>.swap', 'log/compaction', true, 'no', 'A compacted segment that is about to replace others. The next start completes that.'],
   ['sync-failed', 'log', false, 'no', 'A sync has failed, so the next start writes again what it may have lost.'],
   ['salvaging', 'log/recovery', true, 'no', 'A repair is changing the log. An interrupted one is repeated.'],

@@ -34,11 +34,15 @@ export function dirtyRange(
   return { from: firstDirtyOffset, end }
 }
 
-/** @param segments the closed segments, oldest first */
+/**
+ * @param segments the closed segments, oldest first
+ * @param markerBytes how much of the clean part goes when its transaction markers do
+ */
 export function backlogOf(
   segments: readonly (SegmentSummary & { readonly firstAppendMs: number })[],
   { from, end }: DirtyRange,
   { aged }: CompactionLimits,
+  markerBytes: number,
 ): CompactionBacklog {
   let cleanBytes = 0
   let dirtyBytes = 0
@@ -52,6 +56,8 @@ export function backlogOf(
     dirtyBytes += segment.bytes
     dirtySinceMs ??= (aged?.(segment) ?? segment).firstAppendMs
   }
-  const dirtyRatio = dirtyBytes === 0 ? 0 : dirtyBytes / (cleanBytes + dirtyBytes)
-  return { dirtyBytes, dirtyRatio, dirtySinceMs }
+  const ratioTo = (bytes: number): number => (dirtyBytes === 0 ? 0 : dirtyBytes / (bytes + dirtyBytes))
+  const backlog = { dirtyBytes, dirtyRatio: ratioTo(cleanBytes), dirtySinceMs }
+  if (markerBytes === 0) return backlog
+  return { ...backlog, dirtyRatioWithoutMarkers: ratioTo(Math.max(0, cleanBytes - markerBytes)) }
 }

@@ -1,7 +1,7 @@
 /**
  * The offset up to which a log is clean, in the file `compacted-offset`. Without it, the log is cleaned again. It is
  * synced, because a damaged log cannot be cleaned, and needs the offset to show that its peers' patches are safe.
- * The file `removal-offset` has the same format, and is synced too.
+ * The file `removal-offset` has the same format, and is synced too. So has `marker-bytes`, which is only a hint.
  *
  *     uint32 crc32c of the rest, int64 offset
  */

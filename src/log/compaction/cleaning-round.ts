@@ -44,6 +44,8 @@ export class CleaningRound {
   /** See `CompactionBacklog.heldOffset`. Set by `run`. */
   heldOffset: number | null = null
   malformed: MalformedBatches | null = null
+  /** See `SegmentCleaner.markerBytes`. */
+  markerBytes = 0
   readonly #log: CompactedLog
   readonly #options: CleaningRoundOptions
   readonly #range: DirtyRange
@@ -187,6 +189,7 @@ export class CleaningRound {
           await this.#pause(chunk)
         }
       }
+      this.markerBytes += cleaner.markerBytes
       if (!fits) {
         if (cleaner.recordsRemoved === 0 && !cleaner.hasRebuilt) return
         this.#shortage ??= rewriteShortage(this.#options, baseOffset, cleaned.bytes, bytesMax)

@@ -14,7 +14,12 @@
  */
 import { Chaskey, chaskeyKeySize } from '../../base/chaskey.ts'
 import { OutOfResources } from '../../base/errors.ts'
-import { cleanerOffsetName, removalOffsetName, uncoordinatedOffsetName } from '../files/names.ts'
+import {
+  cleanerOffsetName,
+  markerBytesName,
+  removalOffsetName,
+  uncoordinatedOffsetName,
+} from '../files/names.ts'
 import type { LogContext } from '../log-context.ts'
 import type { Segment } from '../segment/segment.ts'
 import { backlogOf, type DirtyRange, dirtyRange } from './backlog.ts'
@@ -31,6 +36,8 @@ export class LogCompaction {
   #cleanEnd: number | null = null
   #removalOffset: number | null = null
   #heldOffset: number | null = null
+  /** The `markerBytes` of the last round; null before it is read from its file. */
+  #markerBytes: number | null = null
   /** The `end` argument of the last successful `reclaimDeleted` call. Repeating that call would free nothing. */
   #reclaimedEnd = 0
   #round: CleaningRound | null = null
@@ -43,11 +50,13 @@ export class LogCompaction {
     this.#context = context
     if (!fileNames.includes(cleanerOffsetName)) this.#cleanEnd = 0
     if (!fileNames.includes(removalOffsetName)) this.#removalOffset = 0
+    if (!fileNames.includes(markerBytesName)) this.#markerBytes = 0
   }
 
   /** See Log.compactionBacklog. @throws Faulted */
   backlog(limits: CompactionLimits): CompactionBacklog {
-    const backlog = backlogOf(this.#log.closedSegments, this.dirtyRange(limits), limits)
+    this.#markerBytes ??= readCleanerOffset(this.#context, markerBytesName)
+    const backlog = backlogOf(this.#log.closedSegments, this.dirtyRange(limits), limits, this.#markerBytes)
     return this.#heldOffset === null ? backlog : { ...backlog, heldOffset: this.#heldOffset }
   }
 
@@ -122,6 +131,7 @@ export class LogCompaction {
       await this.#log.swap.sync()
       if (cleanEnd > range.from) await this.storeCleanOffset(cleanEnd)
       this.#heldOffset = round.heldOffset
+      this.#noteMarkerBytes(round.markerBytes, options)
       const result = { ...round.totals, cleanOffset: cleanEnd, isComplete: cleanEnd >= range.end }
       return round.malformed === null ? result : { ...result, malformed: round.malformed }
     } catch (error) {
@@ -129,6 +139,17 @@ export class LogCompaction {
       return { ...round.totals, cleanOffset: range.from, isComplete: false }
     } finally {
       this.#round = null
+    }
+  }
+
+  /** Stores the size too, because a quiet log may see a restart between any two rounds. @throws Faulted */
+  #noteMarkerBytes(bytes: number, { storesMarkerBytes = false }: CompactionOptions): void {
+    const hasChanged = bytes !== this.#markerBytes
+    this.#markerBytes = bytes
+    try {
+      if (hasChanged && storesMarkerBytes) writeCleanerOffset(this.#context, bytes, markerBytesName)
+    } catch (error) {
+      if (!(error instanceof OutOfResources)) throw error
     }
   }
 

@@ -22,6 +22,8 @@ export interface CompactionBacklog {
   readonly dirtyBytes: number
   /** The dirty share of the clean and the cleanable bytes, 0 to 1; compared with `min.cleanable.dirty.ratio`. */
   readonly dirtyRatio: number
+  /** The same if the transaction markers in the clean part do not count; absent if it has none. */
+  readonly dirtyRatioWithoutMarkers?: number
   /**
    * When the oldest of the dirty records was appended, by the wall clock of the broker; null without any. They
    * must be cleaned `max.compaction.lag.ms` later. `segmentMs` must not be longer than that, so that the active
@@ -50,6 +52,10 @@ export interface CompactionOptions extends CompactionLimits {
    * the log has no other replica.
    */
   readonly removalOffset?: number
+  /** Removes the records that have no key, as replicas below feature level 10 do. */
+  readonly removesKeyless?: boolean
+  /** Whether the feature level allows the file `marker-bytes`. */
+  readonly storesMarkerBytes?: boolean
   /** The most memory for the map of keys, 32 bytes for each (`log.cleaner.dedupe.buffer.size`). */
   readonly keyMapBytesMax: number
   /** Called with the size of that map when it is allocated. */

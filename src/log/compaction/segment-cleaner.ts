@@ -26,6 +26,8 @@ export class SegmentCleaner {
   readonly #options: SegmentCleanerOptions
   readonly #openProducers: Set<number>
   recordsRemoved = 0
+  /** The size of the markers that stay, each with the empty batch that it may keep apart from the next one. */
+  markerBytes = 0
   /** Whether a batch was built again. */
   hasRebuilt = false
   /** The aborted transactions whose markers stay. */
@@ -83,6 +85,7 @@ export class SegmentCleaner {
       return null
     }
     if (aborted !== null) this.aborted.push(aborted)
+    this.markerBytes += batch.batchSize(buffer, at) + batch.batchHeaderSize
     return hasRecords ? 'same' : await filter.withDeleteHorizon(buffer, at)
   }
 }

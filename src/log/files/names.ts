@@ -22,6 +22,7 @@ export const segmentListName = 'segments'
 export const cleanerOffsetName = 'compacted-offset'
 export const damagedSegmentsName = 'damaged-segments'
 export const removalOffsetName = 'removal-offset'
+export const markerBytesName = 'marker-bytes'
 /**
  * The same file as written by releases without coordinated compaction. They leave committed batches transactional, so
  * other replicas cannot rely on their offset.

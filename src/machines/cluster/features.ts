@@ -99,6 +99,10 @@ export const featureLevels = {
   protectiveConfigs: 9,
   /** A topic records whether its replication factor was chosen, and the balancer raises one that was not. */
   replicaGrowth: 10,
+  /** Compaction keeps the records that have no key. */
+  keylessRecords: 10,
+  /** The file `marker-bytes`, which tells how much of a compacted log consists of transaction markers. */
+  markerBytes: 10,
 } as const
 
 export type Feature = keyof typeof featureLevels

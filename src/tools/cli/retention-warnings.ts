@@ -99,7 +99,7 @@ function deletionWarnings(
     warn(held, `after the hold by ${describeHold(heldBy)}`)
   const isCompacted = (configs: TopicConfigs) => configs['cleanup.policy']?.includes('compact') === true
   if (isCompacted(proposed) && !isCompacted(present))
-    warnings.push('compaction would remove every record that has no key, or whose key has a newer record')
+    warnings.push('compaction would remove every record whose key has a newer record')
   return warnings
 }
 

@@ -1,4 +1,5 @@
 /** Which log is compacted next, how fast, and what follows a failure. */
+
 import t, { type Test } from 'tap'
 import { Faulted, OutOfResources } from '../../../src/base/errors.ts'
 import type { BrokerEvent } from '../../../src/base/event.ts'
@@ -8,6 +9,7 @@ import type { Partition } from '../../../src/broker/partitions/partition.ts'
 import type { Removal } from '../../../src/broker/partitions/removal-offset.ts'
 import { topicSettings } from '../../../src/config/topic-settings.ts'
 import type { CompactionOptions, MalformedBatches } from '../../../src/log/compaction/options.ts'
+import { emptyClusterState } from '../../../src/machines/cluster/state.ts'
 import { ManualClock } from '../../server/world.ts'
 import { type SettingValues, settingsOf } from '../../support/settings.ts'
 
@@ -93,6 +95,7 @@ function startCleaner(t: Test, partitions: readonly DirtyPartition[], settings: 
     },
     loopBudget: { yieldIfSpent: async () => {} } as never,
     settings: held,
+    image: emptyClusterState(),
     memoryBytes: 64 * 2 ** 20,
     partitions: { all: () => partitions as unknown as Iterable<Partition> },
     removalOffsets: { of: (partition) => (partition as unknown as DirtyPartition).removal },

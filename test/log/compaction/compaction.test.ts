@@ -343,7 +343,7 @@ t.test('a look-up goes on while the segments that it goes through are replaced',
   log.append(batchAt(log.end, log.lastEpoch, { timestamp: 9000 }))
   await flush(log)
   let isDone = false
-  const compaction = log.compact(compactionOptions).finally(() => {
+  const compaction = log.compact({ ...compactionOptions, removesKeyless: true }).finally(() => {
     isDone = true
   })
   const found = new Set<number | undefined>()

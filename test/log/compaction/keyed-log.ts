@@ -122,10 +122,11 @@ export class KeyedLog {
       if (one.transaction?.isAborted === true) one.records = []
       const keepsTombstones = one.horizonMs === null || nowMs < one.horizonMs
       one.records = one.records.filter(({ offset, key, value }) => {
-        if (offset >= cleanOffset) return true
-        return key !== null && offset >= (last.get(key) ?? 0) && (value !== null || keepsTombstones)
+        if (offset >= cleanOffset || key === null) return true
+        return offset >= (last.get(key) ?? 0) && (value !== null || keepsTombstones)
       })
-      if (one.records.some(({ value }) => value === null)) one.horizonMs ??= nowMs + deleteRetentionMs
+      if (one.records.some(({ key, value }) => key !== null && value === null))
+        one.horizonMs ??= nowMs + deleteRetentionMs
     }
     this.cleanOffset = cleanOffset
   }

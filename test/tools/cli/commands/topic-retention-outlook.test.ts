@@ -133,7 +133,7 @@ t.test('a preview warns of unread records, waiting jobs and delayed jobs', async
     delayed,
     'share group workers would lose up to 1 waiting job unless it catches up in time',
   ])
-  t.match(await warnings('cleanup.policy=compact'), [/^compaction would remove every record that has no key/])
+  t.match(await warnings('cleanup.policy=compact'), [/^compaction would remove every record whose key/])
   t.strictSame(await warnings('retention.ms=1d'), [delayed])
   t.strictSame(await warnings('retention.ms=30d'), [])
   t.match((await send(url, 'GET', '/api/topics/jobs/timeline?set=retention.ms=1d')).body, {

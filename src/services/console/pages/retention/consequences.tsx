@@ -40,10 +40,7 @@ export function Consequences({ timeline, compacts }: { timeline: Timeline; compa
         />
       ))}
       {compacts && (
-        <p>
-          Compaction removes every record that has no key, or whose key has a newer record. Those are not
-          counted here.
-        </p>
+        <p>Compaction removes every record whose key has a newer record. Those are not counted here.</p>
       )}
       {unavailablePartitions.length > 0 && <p>Partitions without a leader are not counted.</p>}
       <GroupLosses partitions={partitions} />

@@ -1,0 +1,46 @@
+// @slow starts three brokers for each case
+/** Records without a key, which a topic has accepted before its compaction was turned on. */
+import t from 'tap'
+import { SimulatedCluster } from '../../support/simulated-cluster.ts'
+
+const settings = { 'offsets.topic.num.partitions': 1, 'log.cleaner.backoff.ms': 50 }
+
+/** Compacts a new topic, and returns for each broker whether its segments still have the record without a key. */
+async function keptAfterCompaction(cluster: SimulatedCluster, topic: string): Promise<boolean[]> {
+  const directory = await cluster.createTopic(topic, 3, { 'segment.ms': '50' })
+  await cluster.withClient(async (client) => {
+    const producer = client.producer()
+    await producer.send({ topic, value: 'keyless' })
+    for (const value of ['replaced', 'latest']) await producer.send({ topic, key: 'key', value })
+    await client.admin().alterConfigs({ type: 'topic', name: topic }, { 'cleanup.policy': 'compact' })
+  })
+  const has = (id: number, value: string): boolean =>
+    [...cluster.files(id)].some(([path, bytes]) => path.startsWith(directory) && bytes?.includes(value))
+  await cluster.until(() => cluster.ids.every((id) => has(id, 'latest') && !has(id, 'replaced')))
+  return cluster.ids.map((id) => has(id, 'keyless'))
+}
+
+t.test('every replica keeps them', (t) =>
+  SimulatedCluster.run({ brokers: 3, settings }, async (cluster) => {
+    await cluster.start()
+    t.strictSame(await keptAfterCompaction(cluster, 'orders'), [true, true, true])
+    t.strictSame(await cluster.consume('orders'), ['0 keyless', '2 latest'])
+  }),
+)
+
+t.test('the replicas agree during an upgrade, and keep them once the last broker is upgraded', (t) =>
+  SimulatedCluster.run({ brokers: 3, settings }, async (cluster) => {
+    for (const id of cluster.ids) cluster.machine(id).featureLevelMax = 9
+    await cluster.start()
+    const upgrade = async (id: number): Promise<void> => {
+      await cluster.stop(id)
+      cluster.machine(id).featureLevelMax = Infinity
+      await cluster.start(id)
+      await cluster.untilInSync()
+    }
+    for (const id of [1, 2]) await upgrade(id)
+    t.strictSame(await keptAfterCompaction(cluster, 'mixed'), [false, false, false])
+    await upgrade(3)
+    t.strictSame(await keptAfterCompaction(cluster, 'upgraded'), [true, true, true])
+  }),
+)
