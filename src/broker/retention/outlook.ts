@@ -1,5 +1,5 @@
 /** What retention's decisions mean for a partition as a whole. The broker schedules by this, and operators see it. */
-import { graceMsOf } from '../../config/retention-schedule.ts'
+import { graceMsOf, listedGraceMsOf } from '../../config/retention-schedule.ts'
 import {
   isUnfinished,
   type ReadableEnds,
@@ -31,7 +31,7 @@ export function oldestAgeMsOf({ nowMs, decisions }: RetentionPlan): number | nul
 export function overdueMsOf(plan: RetentionPlan): number {
   if (isUnfinished(plan.decisions[0])) return 0
   const { retentionMs } = plan.limits
-  return Math.max(0, (oldestAgeMsOf(plan) ?? 0) - retentionMs - graceMsOf(retentionMs))
+  return Math.max(0, (oldestAgeMsOf(plan) ?? 0) - retentionMs - listedGraceMsOf(retentionMs))
 }
 
 /** What keeps the oldest records beyond their limit; null if nothing does. */
