@@ -203,7 +203,7 @@ async function partitionsToReset(
   return committed.filter((one) => present.has(partitionName(one)))
 }
 
-/** The groups must have no members. */
+/** The groups must have no members, and must not belong to a queue. */
 export async function deleteGroups(cluster: Cluster, groupIds: readonly string[]): Promise<void> {
   const remove = async (groupId: string): Promise<ItemResult<string>> => {
     const response = await cluster.requestCoordinator(groupId, DeleteGroups, { groupsNames: [groupId] })
