@@ -21,6 +21,7 @@ const skip = kafkaJars.skip || missing('confluent_kafka')
 interface Produced {
   readonly event: string
   readonly count?: number
+  readonly sent?: number
 }
 
 t.test(
@@ -72,8 +73,8 @@ t.test(
     await untilProgress()
     producer.say('stop')
     await once(producer.child, 'close')
-    const sent = acked()
-    t.match(producer.events.at(-1), { event: 'done', sent, failed: [] })
+    const { sent = 0, ...outcome } = producer.events.at(-1) ?? {}
+    t.strictSame(outcome, { event: 'done', acked: sent, failed: [] })
     await steady.until('the last record', () => steady.events.at(-1)?.offset === sent - 1, patienceMs)
     t.equal(new Set(steady.events.map(({ offset }) => offset)).size, sent, 'Java has consumed every record')
 

@@ -182,7 +182,8 @@ export class ClusterQuorum {
       stored: namedControllers(image),
       canStore: isEnabled(image, 'addedControllers'),
       mayShrink: isEnabled(image, 'fewerControllers'),
-      founders: founders.length > 0 ? founders : [nodeId],
+      // An observer that has joined a cluster of one controller may know no voter yet, and is no founder.
+      founders: founders.length > 0 || replica.voters.length === 0 ? founders : [nodeId],
       voters: replica.voters,
       brokers: image.brokers,
       retired: image.retired,

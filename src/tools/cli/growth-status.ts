@@ -15,10 +15,11 @@ export interface GrowthStatus extends Readonly<Record<GrowthState, readonly stri
 const hostOfBroker = ({ nodeId, hostName }: BalancedBroker) =>
   hostOf({ id: nodeId, hostName: hostName ?? '' })
 
-/** Every list is empty on fewer than three hosts, where nothing can be done. @param running the brokers that are up */
+/** Every list is empty on fewer than three hosts, where nothing can be done. `voters` is empty without a controller. */
 export function growthStatusOf(
   balancer: BalancerDescription | null,
   running: ReadonlySet<number>,
+  voters: readonly number[],
 ): GrowthStatus {
   const { brokers = [], shortTopics = [] } = balancer ?? {}
   const open = brokers.filter(({ nodeId, isDraining }) => running.has(nodeId) && !isDraining)
@@ -26,10 +27,11 @@ export function growthStatusOf(
   const hasHosts = hosts.size >= fullFactor
   const topics = (state: GrowthState): string[] =>
     hasHosts ? shortTopics.flatMap(({ topic, growth }) => (growth === state ? topic : [])).sort() : []
-  const controllers = brokers.filter(({ shouldVote }) => shouldVote)
+  const controllers = brokers.filter(
+    ({ nodeId, shouldVote }) => shouldVote === true || voters.includes(nodeId),
+  )
   for (const controller of controllers) hosts.delete(hostOfBroker(controller))
-  // Older releases do not say which brokers should vote.
-  const missing = hasHosts && controllers.length > 0 ? Math.max(0, fullFactor - controllers.length) : 0
+  const missing = hasHosts && voters.length > 0 ? Math.max(0, fullFactor - controllers.length) : 0
   return {
     growing: topics('growing'),
     blocked: topics('blocked'),

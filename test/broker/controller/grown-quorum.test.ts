@@ -1,5 +1,6 @@
 /** A cluster that began with one controller gets more. */
 import t from 'tap'
+import { peerPort } from '../../support/machine.ts'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
 
 const name = (cluster: SimulatedCluster, ids: string, broker = '') =>
@@ -60,3 +61,14 @@ t.test('an unknown broker, a setting for one broker and a low feature level are 
     await t.rejects(name(cluster, '1'), { message: /requires feature level 3/ })
   })
 })
+
+t.test('a broker that has joined a single one does not take itself for a controller', (t) =>
+  SimulatedCluster.run({ brokers: 2, controllers: 0 }, async (cluster) => {
+    await cluster.machine(1).serve({ peerPort })
+    cluster.machine(2).join = [1]
+    await cluster.machine(2).serve({ peerPort })
+    await cluster.stop(1)
+    const { brokers } = await cluster.withClient((client) => client.admin().describeBalancer())
+    t.match(brokers, [{ nodeId: 1 }, { nodeId: 2, shouldVote: false }])
+  }),
+)

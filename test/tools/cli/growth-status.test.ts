@@ -20,7 +20,7 @@ function statusOf(hosts: string, growth: Record<string, string> = {}, running = 
     sharingHost: 0,
     shortTopics,
   }
-  return growthStatusOf(balancer, new Set(running))
+  return growthStatusOf(balancer, new Set(running), [1])
 }
 
 t.test('only a growth that the cluster can do is a problem', async (t) => {
@@ -43,6 +43,7 @@ t.test('controllers are suggested on running hosts that have none', async (t) =>
   t.strictSame(statusOf('Aabc').controllerCandidates, [3, 4])
   t.strictSame(statusOf('AbCd').controllerCandidates, [2])
   t.strictSame(statusOf('Abcd', {}, [1, 3, 4]).controllerCandidates, [3, 4])
+  t.strictSame(statusOf('abc').controllerCandidates, [2, 3], 'from a broker that knows no voter')
   t.strictSame(statusOf('ABCd').controllerCandidates, [])
 })
 

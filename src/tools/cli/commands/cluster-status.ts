@@ -228,6 +228,7 @@ function toStatus({
   const removing = new Map(reassignments.map((move) => [partitionName(move), move.removing]))
   const behindOn = (id: number) => partitions.filter((p) => p.replicas.includes(id) && !p.inSync.includes(id))
   const isSlow = (id: number | null) => vitals.some((one) => one.nodeId === id && one.slowCause !== null)
+  const voters = quorum?.voters.map(({ nodeId }) => nodeId) ?? []
   const isWell = (id: number) => known.has(id) && !full.has(id) && !isSlow(id)
   return {
     clusterId: cluster.clusterId,
@@ -265,13 +266,13 @@ function toStatus({
       const staying = one.replicas.filter((id) => removing.get(partitionName(one))?.includes(id) !== true)
       return sharingHost(registered, staying).length > 0
     }),
-    controllersSharingHost: sharingHost(registered, quorum?.voters.map(({ nodeId }) => nodeId) ?? []),
+    controllersSharingHost: sharingHost(registered, voters),
     controllersWithoutVote: (balancer?.brokers ?? [])
       .filter(
         ({ nodeId, shouldVote }) => shouldVote && quorum?.observers.some((one) => one.nodeId === nodeId),
       )
       .map(({ nodeId }) => nodeId),
-    growth: growthStatusOf(balancer, new Set(known.keys())),
+    growth: growthStatusOf(balancer, new Set(known.keys()), voters),
     balancer: balancer && { state: balancer.state, explanation: balancer.explanation },
     reassignments: explainReassignments(reassignments, { brokers: cluster.brokers, topics, feature }),
     throttledTopics: throttledTopicsOf(configs),
