@@ -80,10 +80,10 @@ t.test('an open cluster gets a secret', { skip, timeout }, async (t) => {
   await t.rejects(cluster.start(1), /does not authenticate.*lograft.peer.secret.mode/)
   await roll({ ...secret, 'lograft.peer.secret.mode': 'allow' })
   await roll({ ...secret, 'lograft.peer.secret.mode': 'prefer' })
-  t.equal(peerWarnings().length, 3)
+  await until('every broker warns', () => peerWarnings().length === 3)
   await roll(secret)
-  t.strictSame(peerWarnings(), [])
   await checkRecords()
+  t.strictSame(peerWarnings(), [])
 })
 
 t.test('an open cluster behind a firewall stays open', { skip, timeout }, async (t) => {
@@ -102,8 +102,8 @@ t.test('a cluster whose listeners all have TLS encrypts its replication', { skip
   const { roll, checkRecords, peerWarnings } = await startOld(t, settings, { tls: { ca } })
   await roll({ 'lograft.peer.tls.mode': 'allow' })
   await roll({ 'lograft.peer.tls.mode': 'prefer' })
-  t.equal(peerWarnings().length, 3)
+  await until('every broker warns', () => peerWarnings().length === 3)
   await roll({})
-  t.strictSame(peerWarnings(), [])
   await checkRecords()
+  t.strictSame(peerWarnings(), [])
 })
