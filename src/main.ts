@@ -300,8 +300,14 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
   const indexes = new IndexCache(settings.bufferShare('segment indexes', memoryBytes))
   const workers = new Workers(world)
   const schemas = new SharedSchemaStore(onEvent)
-  const peer = new ConfiguredPeerPort(options, world, hostname())
+  const loopBudget = new LoopBudget(world.clock, knobs.turnMsMax, undefined, world.net)
+  const addressOverrides = await addressOverridesOf(settings, nodeResolve, onEvent)
   const tls = new TlsContexts(settings, world, onEvent)
+  const peer = new ConfiguredPeerPort(
+    options,
+    { world, loopBudget, tls, listeners: configured, addressOverrides },
+    hostname(),
+  )
   const traffic = new Traffic(world.clock)
   const http = await openHttp(options, world, tls, configured)
   options.embedding?.serving(async () => void (await Promise.all([http?.close(), schemas.close()])))
@@ -309,7 +315,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
     traffic,
     nodeId,
     world,
-    loopBudget: new LoopBudget(world.clock, knobs.turnMsMax, undefined, world.net),
+    loopBudget,
     dataDir,
     settings,
     openFilesMax: files,
@@ -356,8 +362,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
   })
   try {
     options.signal?.throwIfAborted()
-    const addressOverrides = await addressOverridesOf(settings, nodeResolve, onEvent)
-    await peer.secure(broker, broker.membership.peers, configured, addressOverrides)
+    await peer.secureOrClose(broker.membership.peers)
     await authentication.open(configured)
     await http?.secure({ authenticator: authentication.authenticator, authorizer: broker.authorizer })
     const spool = new Spool({ world, dataDir, space: broker.space, onEvent })

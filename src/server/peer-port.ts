@@ -1,6 +1,5 @@
 /** The address, secret and network of the port for other brokers, from the flags and settings. */
 import type { BrokerEvent } from '../base/event.ts'
-import type { Broker } from '../broker/broker.ts'
 import type { ClusterPeers, PeerPort } from '../broker/cluster/cluster-peers.ts'
 import { checkPeerPort, closedPortEvent, fallbackTlsListener } from '../config/exposure.ts'
 import { isWildcard, type Listener } from '../config/listeners.ts'
@@ -13,8 +12,10 @@ import {
 import type { Settings } from '../config/settings.ts'
 import { invalidSetting } from '../config/values.ts'
 import { EventLimiter } from '../io/event-limiter.ts'
+import type { LoopBudget } from '../io/loop-budget.ts'
 import { type PeerSecret, readPeerSecret } from '../io/secret-file.ts'
 import type { Clock, Connection, Net, World } from '../io/world.ts'
+import type { TlsContexts } from '../security/tls/tls-contexts.ts'
 import { type AddressOverrides, ConnectionCounts, remoteHostOf } from './connection-counts.ts'
 
 /** See `StartOptions`. */
@@ -28,7 +29,13 @@ export interface PeerPortOptions {
   readonly onEvent: (event: BrokerEvent) => void
 }
 
-type SecuredBroker = Pick<Broker, 'world' | 'loopBudget' | 'tls'>
+export interface PeerPortParts {
+  readonly world: Pick<World, 'clock' | 'disk' | 'net'>
+  readonly loopBudget: LoopBudget
+  readonly tls: Pick<TlsContexts, 'open'>
+  readonly listeners: readonly Listener[]
+  readonly addressOverrides: AddressOverrides
+}
 
 export class ConfiguredPeerPort implements PeerPort {
   readonly host: string
@@ -41,10 +48,13 @@ export class ConfiguredPeerPort implements PeerPort {
     connect: (options) => this.#net.connect(options),
   }
   readonly #options: PeerPortOptions
+  readonly #parts: PeerPortParts
   #net: Net
+  #securing: Promise<void> | null = null
 
   /** @throws Refused INVALID_CONFIG */
-  constructor(options: PeerPortOptions, world: Pick<World, 'disk' | 'net'>, machineName: string) {
+  constructor(options: PeerPortOptions, parts: PeerPortParts, machineName: string) {
+    const { world } = parts
     const { settings } = options
     const controller = controllerAddress(settings)
     const path = settings.get('lograft.peer.secret.file')
@@ -57,37 +67,34 @@ export class ConfiguredPeerPort implements PeerPort {
     this.secret =
       path === '' ? null : { ...readPeerSecret(world.disk, path, 'lograft.peer.secret.file'), mode }
     this.#options = options
+    this.#parts = parts
     this.#net = options.peerNet ?? world.net
   }
 
   /**
-   * Checks the port's security settings and adds TLS, or closes an unsecured port that no peer needs. Call it before the
-   * broker joins. It is not part of the constructor, because only the open data directory tells whether there are peers.
+   * Secures the port, or closes an unsecured one that no peer needs. Call it before the broker joins. It is not part of
+   * the constructor, because only the open data directory tells whether there are peers.
    * @throws Refused INVALID_CONFIG
    */
-  async secure(
-    broker: SecuredBroker,
-    peers: Pick<ClusterPeers, 'portOf' | 'closePortIfUnused'>,
-    listeners: readonly Listener[],
-    overrides: AddressOverrides,
-  ): Promise<void> {
+  async secureOrClose(peers: Pick<ClusterPeers, 'portOf' | 'closePortIfUnused'>): Promise<void> {
     const port = peers.portOf(this)
     if (port === null) return
     try {
-      await this.#secure(broker, port, listeners, overrides)
+      await this.secure(port)
     } catch (error) {
       if (!(error instanceof PeerPortUnsecured && (await peers.closePortIfUnused()))) throw error
       this.#options.onEvent(closedPortEvent(port, error))
     }
   }
 
-  async #secure(
-    broker: SecuredBroker,
-    port: number,
-    listeners: readonly Listener[],
-    overrides: AddressOverrides,
-  ): Promise<void> {
+  secure(port: number): Promise<void> {
+    this.#securing ??= this.#secure(port)
+    return this.#securing
+  }
+
+  async #secure(port: number): Promise<void> {
     const { settings, onEvent } = this.#options
+    const { world, loopBudget, tls, listeners, addressOverrides } = this.#parts
     const shared = listeners.find((one) => port !== 0 && one.port === port && this.#overlaps(one.host))
     if (shared !== undefined) {
       const remedy = 'change one of them, the latter with --peer-port or --voters'
@@ -99,8 +106,8 @@ export class ConfiguredPeerPort implements PeerPort {
     if (this.#options.peerNet !== undefined) return
     this.#net = withoutKeptOut(
       this.#net,
-      new ConnectionCounts(settings, overrides),
-      broker.world.clock,
+      new ConnectionCounts(settings, addressOverrides),
+      world.clock,
       onEvent,
     )
     const address = { host: this.host, port }
@@ -111,9 +118,9 @@ export class ConfiguredPeerPort implements PeerPort {
     const { PeerTls } = await import('../security/tls/peer-tls.ts')
     this.#net = new PeerTls({
       net: this.#net,
-      clock: broker.world.clock,
-      loopBudget: broker.loopBudget,
-      context: await broker.tls.open(policy.listener, policy.requiresCertificate ? 'required' : 'none'),
+      clock: world.clock,
+      loopBudget,
+      context: await tls.open(policy.listener, policy.requiresCertificate ? 'required' : 'none'),
       policy,
       verifiesHost: settings.ofListener(policy.listener).get('ssl.endpoint.identification.algorithm') !== '',
       onEvent,

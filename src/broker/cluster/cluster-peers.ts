@@ -39,6 +39,8 @@ export interface PeerPort {
   readonly net: Net
   /** The secret that all brokers of the cluster share; null for none. */
   readonly secret: PeerSecret | null
+  /** Checks the port's security settings, and adds TLS to `net`. Call it before listening. @throws Refused INVALID_CONFIG */
+  secure(port: number): Promise<void>
 }
 
 /** What this broker knows about a broker that it is not connected to. */

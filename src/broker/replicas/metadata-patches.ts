@@ -96,7 +96,7 @@ interface Connection {
   readonly calls: PeerCalls
 }
 
-/** @throws Faulted if the port is taken */
+/** @throws Faulted if the port is taken; Refused INVALID_CONFIG */
 async function connect(peers: readonly Peer[], log: Log, options: MetadataPatchOptions): Promise<Connection> {
   const { world, settings, dataDirectory, network, peer, voters, image } = options
   const { nodeId } = dataDirectory.identity
@@ -116,7 +116,9 @@ async function connect(peers: readonly Peer[], log: Log, options: MetadataPatchO
   })
   network.refuseOtherCalls('it is repairing its metadata log')
   const own = [...voters, ...dataDirectory.identity.voters].find(({ id }) => id === nodeId)
-  await network.listen({ host: peer.host, port: peer.port ?? own?.port ?? peer.defaultPort }, own ?? null)
+  const port = peer.port ?? own?.port ?? peer.defaultPort
+  await peer.secure(port)
+  await network.listen({ host: peer.host, port }, own ?? null)
   network.setPeers(peers)
   const partition = { topicId: clusterTopicId, index: clusterPartition }
   const sources = peers.map(

@@ -1,6 +1,6 @@
 // @slow
 /** The port for other brokers with TLS and the secret, on real sockets. */
-import { writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createServer } from 'node:tls'
 import t, { type Test } from 'tap'
@@ -38,7 +38,7 @@ async function cluster(t: Test) {
       { nodeId, dataDir, voters, peerPort: nodeId === 1 ? null : 0 },
     )
   }
-  return { run, port }
+  return { run, port, directories }
 }
 
 t.test(
@@ -160,6 +160,22 @@ t.test('with TLS and the secret, an empty disk is admitted and HTTP requests are
   t.equal(response.status, 200, await response.text())
   t.match(await client.producer().send({ topic: 'far', value: 'direct' }), { offset: 1 })
   await client.close()
+})
+
+t.test('a broker uses TLS already while it repairs its metadata log', async (t) => {
+  const { run, directories } = await cluster(t)
+  const { bootstrap } = await run(1, withTls(one)).started
+  await using client = new Client({ bootstrap })
+  await client.admin().createTopics([{ name: 'orders' }])
+  const second = run(2, withTls(one))
+  await second.started
+  await second.stop()
+  const partitions = `${directories.get(2)}/partitions`
+  const segment = `${partitions}/${readdirSync(partitions).find((name) => name.startsWith('00000000'))}/${'0'.repeat(20)}.log`
+  writeFileSync(segment, readFileSync(segment, 'latin1').replace('orders', 'ORDERS'), 'latin1')
+  const repaired = run(2, withTls(one))
+  await repaired.started
+  t.match(repaired.events.named('cluster.log.damaged'), [/asks the others/])
 })
 
 t.test('TLS and the secret are turned on by rolling restarts', async (t) => {
