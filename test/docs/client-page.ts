@@ -19,7 +19,7 @@ export const defaults: Readonly<Record<string, object>> = {
   },
   ConsumerOptions: {
     ...consumerSettingsOf({ topics: ['orders'] }),
-    ...{ topics: null, offsetReset: null, autoCommit: null, rebalanceTimeoutMs: null },
+    ...{ topics: null, from: null, offsetReset: null, autoCommit: null, rebalanceTimeoutMs: null },
   },
   HandlerOptions: share,
   ShareConsumerOptions: { ...share, groupId: null, topics: null },

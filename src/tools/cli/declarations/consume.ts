@@ -16,7 +16,7 @@ export function addConsume(root: Command): void {
     )
     .option(
       '--group <GROUP>',
-      'join this consumer group and commit offsets; --from applies to partitions without a committed offset',
+      'join this consumer group and commit offsets; --from applies to its first start',
     )
     .addOption(
       new Option(
