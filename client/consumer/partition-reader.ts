@@ -68,6 +68,8 @@ export class PartitionReader {
   startedAt: number | null = null
   /** The target of the application's `seek`, until a record is delivered from there. */
   soughtTo: Position | null = null
+  /** The application has chosen the exact offset from which it reads, as one does that continues a state of its own. */
+  isPlacedByOffset = false
   /**
    * The id of the topic to which `position` belongs: a topic that was deleted and created again is another log
    * (KIP-516). null until it is known, all zeros when the broker sends none.
@@ -212,6 +214,7 @@ export class PartitionReader {
   seekForApplication(position: Position): void {
     this.seek(position)
     this.soughtTo = position
+    this.isPlacedByOffset = typeof position === 'number'
   }
 
   /** A record was delivered, so a rebalance no longer returns to the target of the application's seek. */

@@ -1,4 +1,5 @@
 /** Decides where a consumer continues when its position is no longer valid, or that it fails (`offsetReset`). */
+import { snapshotsTopicOf } from '../../src/protocol/snapshot-format.ts'
 import { channels } from '../base/diagnostics.ts'
 import { asKafkaError, type KafkaError, LogTruncated, NoOffset, type Truncation } from '../base/errors.ts'
 import type { Position } from '../base/offsets.ts'
@@ -33,6 +34,13 @@ export function startInOtherLog(settings: ConsumerSettings, former?: PartitionRe
   if (!hasOffsetReset && first !== 'end') return typeof first === 'number' ? 'beginning' : first
   // A standby has the same offsets, so its end would skip the records that have arrived since `former` has stopped.
   return former.hasPosition ? former.processed : (former.uncommittedStart ?? 'end')
+}
+
+function replacedBySnapshot(name: string, offset: number): NoOffset {
+  return new NoOffset(
+    `offset ${offset} of ${name} was deleted after a seek, and the topic has snapshots, so a state would lack records`,
+    "use snapshots.consumer, which restores the newer snapshot, or set offsetReset to 'earliest' to skip the records",
+  )
 }
 
 export interface ResetListener {
@@ -70,9 +78,23 @@ export class PositionResets {
     const [logStart] = needsLogStart
       ? await listOffsets(this.#cluster, [{ topic, partition, at: 'beginning' }])
       : []
+    const isReplaced = position < (logStart?.offset ?? 0) && (await this.#continuesSnapshot(reader))
     if (reader.seeks !== seeks) return
     if (typeof from === 'number') reader.startAt(from)
+    else if (isReplaced) this.#listener.failed(replacedBySnapshot(reader.name, position))
     else this.outOfRange(reader, position, code, logStart?.offset)
+  }
+
+  /**
+   * Whether the application seems to continue a snapshot by hand. After a reset it would save a state without the skipped
+   * records, and that snapshot would replace the right one.
+   */
+  async #continuesSnapshot({ topic, isPlacedByOffset }: PartitionReader): Promise<boolean> {
+    const { hasOffsetReset, extension } = this.#settings
+    // A kafkajs consumer has no option with which it could choose to skip the records.
+    if (!isPlacedByOffset || hasOffsetReset || extension !== undefined) return false
+    const { topics } = await this.#cluster.metadata.fetch([snapshotsTopicOf(topic)], false)
+    return topics.size > 0
   }
 
   get #refusesResets(): boolean {

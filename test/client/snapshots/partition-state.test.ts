@@ -1,7 +1,7 @@
 /** A snapshot consumer that a trim overtakes. */
 import { text } from 'node:stream/consumers'
 import t from 'tap'
-import type { RestoredSnapshot } from '../../../client/client.ts'
+import type { Consumer, ConsumerOptions, RestoredSnapshot } from '../../../client/client.ts'
 import { append, carts, startLoading, valuesOf, withCarts } from './carts.ts'
 
 const readMembers = async ({ content }: RestoredSnapshot) => new Set((await text(content)).split(','))
@@ -97,4 +97,16 @@ t.test('a loop fails if restore does, after a seek, or if no snapshot has the de
   await valuesOf(seeking)
   seeking.seek(carts, 1)
   await t.rejects(valuesOf(seeking), { name: 'NoOffset' })
+})
+
+t.test('a plain consumer that has sought an offset does not skip what a snapshot has deleted', async (t) => {
+  const client = await withCarts(t)
+  await client.snapshots.save({ ...carts, offset: 8, content: 'eight' })
+  const from = (offset: number, options: ConsumerOptions = {}) => {
+    const rebalance = { assigned: () => consumer.seek(carts, offset) }
+    const consumer: Consumer = client.consumer({ topics: ['carts'], stopAtEnd: true, rebalance, ...options })
+    return valuesOf(consumer)
+  }
+  await t.rejects(from(5), { name: 'NoOffset', message: /offset 5 of carts-0 was deleted after a seek/ })
+  t.strictSame(await from(5, { offsetReset: 'earliest' }), ['8', '9'])
 })

@@ -45,7 +45,7 @@ async function resetAndDeleteAfter(t: Test, group: string, leave: () => Promise<
 t.test('a reset goes to a time or shifts offsets, and its preview changes nothing', async (t) => {
   await reset('billing', { to: { timestamp: 1500 }, topics: ['orders'] })
   const shift = { to: { shiftBy: 5 }, partitions: [{ topic: 'orders', partition: 1 }] }
-  const change = [{ topic: 'orders', partition: 1, from: 1, to: 3, end: 3 }]
+  const change = [{ topic: 'orders', partition: 1, from: 1, to: 3, start: 0, end: 3 }]
   t.strictSame((await reset('billing', { ...shift, dryRun: true })).body, change)
   t.strictSame(await committed('billing'), [1, 1])
   t.strictSame((await reset('billing', shift)).body, change)
@@ -201,3 +201,17 @@ t.test(
     })
   },
 )
+
+t.test('a group has a row for each partition of its topics, with the log start offset', async (t) => {
+  await client.admin().createTopics([{ name: 'grown', partitions: 1 }])
+  await reset('growers', { to: 'beginning', topics: ['grown'] })
+  await client.producer().send({ topic: 'grown', value: 'unread' })
+  await client.admin().deleteRecords([{ topic: 'grown', partition: 0, before: 1 }])
+  await client.admin().createPartitions('grown', 2)
+  t.match((await request('GET', '/api/groups/growers')).body, {
+    partitions: [
+      { partition: 0, committed: 0, start: 1, end: 1, lag: 1 },
+      { partition: 1, committed: -1, start: 0, end: 0, lag: -1 },
+    ],
+  })
+})
