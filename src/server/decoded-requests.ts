@@ -20,10 +20,15 @@ const delayedEntriesPerMs = 100
 
 const fits = (entries: number, free: number): boolean => entries <= Math.max(negligibleEntries, free / 4)
 
+type Budget = 'decoded' | 'waiting'
+
 /** The entries of one request, and the budget that they are charged to. */
 export interface Charge {
   entries: number
-  budget: 'decoded' | 'waiting'
+  /** The part of `entries` that the handler has added for its response. */
+  added: number
+  /** null once the request has completed. */
+  budget: Budget | null
 }
 
 export interface WaitingRequest {
@@ -48,7 +53,7 @@ export class DecodedRequests {
 
   get memoryUses(): Pick<MemoryUses, 'decoded requests' | 'waiting fetches'> {
     const limits = this.#limits()
-    const useOf = (budget: Charge['budget']) => ({
+    const useOf = (budget: Budget) => ({
       bytes: this.#used[budget] * entryBytes,
       bytesMax: limits[budget] * entryBytes,
     })
@@ -72,17 +77,23 @@ export class DecodedRequests {
 
   charge(entries: number): Charge {
     this.#used.decoded += entries
-    return { entries, budget: 'decoded' }
+    return { entries, added: 0, budget: 'decoded' }
   }
 
   /** @throws Refused INVALID_REQUEST */
   increase(charge: Charge, entries: number): void {
-    checkCount(entries, 'entries in its response', this.#limits().request)
+    charge.added += entries
+    checkCount(charge.added, 'entries in its response', this.#limits().request)
+    // The other parts of a request that has failed may still be in progress.
+    if (charge.budget === null) return
     charge.entries += entries
     this.#used[charge.budget] += entries
   }
 
-  release({ entries, budget }: Charge): void {
+  release(charge: Charge): void {
+    const { entries, budget } = charge
+    if (budget === null) return
+    charge.budget = null
     this.#used[budget] -= entries
     if (budget === 'decoded') this.#notifySoon()
   }

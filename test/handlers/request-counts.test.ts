@@ -9,6 +9,7 @@ import { DescribeShareGroupOffsets } from '../../src/protocol/apis/describe-shar
 import { DescribeTransactions } from '../../src/protocol/apis/describe-transactions.ts'
 import { OffsetFetch } from '../../src/protocol/apis/offset-fetch.ts'
 import { ShareGroupDescribe } from '../../src/protocol/apis/share-group-describe.ts'
+import { commit, width } from '../broker/floods.ts'
 import { groupId, startQueue } from './share/queue.ts'
 
 const times = <T>(count: number, item: T): T[] => Array<T>(count).fill(item)
@@ -64,4 +65,17 @@ t.test('a request with too many entries, or too many repeats of one, closes its 
   for (const ask of requestsOf(1002)) await t.rejects(ask())
   const topics = [{ name: 'jobs', partitionIndexes: Array.from({ length: 1_000_000 }, (_, index) => index) }]
   await t.rejects(node.ask(OffsetFetch, { groups: [{ groupId, topics }] }, 8))
+})
+
+t.test('repetitions of a large group count by the size of their rows', async (t) => {
+  const { node } = await startQueue(t, { settings: { heapBytesMax: 50_000_000 } })
+  await node.createTopic('wide', width)
+  t.equal(await commit(node, 'large', 'm'.repeat(200)), 0)
+  const ask = (count: number) =>
+    node.ask(OffsetFetch, { groups: times(count, { groupId: 'large', topics: null }) }, 8)
+  t.strictSame(
+    (await ask(12)).groups.map(({ topics }) => topics[0]?.partitions.length),
+    times(12, width),
+  )
+  await t.rejects(ask(900))
 })

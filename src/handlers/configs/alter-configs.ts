@@ -18,7 +18,14 @@ import { afterGroupRemovals, unintendedLoss } from '../../machines/cluster/prote
 import { AlterConfigs } from '../../protocol/apis/alter-configs.ts'
 import { IncrementalAlterConfigs } from '../../protocol/apis/incremental-alter-configs.ts'
 import { handler, type RequestContext } from '../handler.ts'
-import { catchRefused, type ErrorFields, noError, refuseRepeated } from '../request-parts.ts'
+import {
+  catchRefused,
+  distinct,
+  type ErrorFields,
+  mapBounded,
+  noError,
+  refuseRepeated,
+} from '../request-parts.ts'
 import { alterConfigsAccess, incrementalAlterConfigsAccess } from './access.ts'
 import { type ConfigEntry, describeTopic } from './config-entries.ts'
 import { brokerNameOf, configOperation, isThrottle, resourceType } from './config-resource.ts'
@@ -35,18 +42,17 @@ interface Alteration extends ConfigAlteration {
 }
 
 export const alterConfigsHandler = handler(AlterConfigs, alterConfigsAccess, async (request, context) => {
-  const responses = await Promise.all(
-    request.resources.map((resource) =>
-      alter(resource, request.resources, context, () => ({
-        ...operationsOf(
-          resource.configs.map((config) => ({ ...config, configOperation: configOperation.set })),
-          () => '',
-        ),
-        replace: true,
-        isGuarded: !isOwnClient(context),
-        validateOnly: request.validateOnly,
-      })),
-    ),
+  const repeated = repeatedKeys(request.resources)
+  const responses = await mapBounded(request.resources, (resource) =>
+    alter(resource, repeated, context, () => ({
+      ...operationsOf(
+        resource.configs.map((config) => ({ ...config, configOperation: configOperation.set })),
+        () => '',
+      ),
+      replace: true,
+      isGuarded: !isOwnClient(context),
+      validateOnly: request.validateOnly,
+    })),
   )
   return { responses }
 })
@@ -55,23 +61,22 @@ export const incrementalAlterConfigsHandler = handler(
   IncrementalAlterConfigs,
   incrementalAlterConfigsAccess,
   async (request, context) => {
-    const responses = await Promise.all(
-      request.resources.map((resource) =>
-        alter(resource, request.resources, context, () => {
-          const current = (name: string) => currentOf(resource, name, context)
-          const isGuarded = !isOwnClient(context)
-          const { set, remove } = operationsOf(resource.configs, current)
-          if (isGuarded) guardComputedPolicy(resource, resource.configs, set, current)
-          return {
-            set,
-            remove,
-            isGuarded,
-            ifAbsent: resource.configs.filter(({ ifAbsent }) => ifAbsent).map(({ name }) => name),
-            replace: false,
-            validateOnly: request.validateOnly,
-          }
-        }),
-      ),
+    const repeated = repeatedKeys(request.resources)
+    const responses = await mapBounded(request.resources, (resource) =>
+      alter(resource, repeated, context, () => {
+        const current = (name: string) => currentOf(resource, name, context)
+        const isGuarded = !isOwnClient(context)
+        const { set, remove } = operationsOf(resource.configs, current)
+        if (isGuarded) guardComputedPolicy(resource, resource.configs, set, current)
+        return {
+          set,
+          remove,
+          isGuarded,
+          ifAbsent: resource.configs.filter(({ ifAbsent }) => ifAbsent).map(({ name }) => name),
+          replace: false,
+          validateOnly: request.validateOnly,
+        }
+      }),
     )
     return { responses }
   },
@@ -115,9 +120,17 @@ function isOnlyThrottles({ set, remove, replace }: Alteration): boolean {
   return !replace && [...set.keys(), ...remove].every(isThrottle)
 }
 
+const keyOf = ({ resourceType, resourceName }: Resource): string => `${resourceType} ${resourceName}`
+
+function repeatedKeys(resources: readonly Resource[]): Set<string> {
+  return new Set(
+    distinct(resources, keyOf).flatMap(({ part, isRepeated }) => (isRepeated ? keyOf(part) : [])),
+  )
+}
+
 async function alter(
   resource: Resource,
-  all: readonly Resource[],
+  repeated: ReadonlySet<string>,
   context: RequestContext,
   alteration: () => Alteration,
 ) {
@@ -126,10 +139,7 @@ async function alter(
   const resourceFields = { resourceType: type, resourceName }
   return await catchRefused(
     async () => {
-      const times = all.filter(
-        (other) => other.resourceType === type && other.resourceName === resourceName,
-      ).length
-      refuseRepeated(times > 1, `'${resourceName}'`)
+      refuseRepeated(repeated.has(keyOf(resource)), `'${resourceName}'`)
       const describe = () => describeResource({ ...resourceFields, configurationKeys: null }, context)
       if (type === resourceType.topic) {
         await alterTopic(broker, resourceName, alteration())

@@ -6,7 +6,7 @@ import type { GroupDescription } from '../../machines/groups/commands.ts'
 import { DescribeGroups } from '../../protocol/apis/describe-groups.ts'
 import type { ResponseInput } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
-import { checkRepeats } from '../request-parts.ts'
+import { describeParts } from '../repeated-parts.ts'
 import { groupOperations, operationsOmitted } from '../security/authorized-operations.ts'
 import { describeGroupsAccess } from './access.ts'
 import { askCoordinator } from './group-coordinator.ts'
@@ -20,11 +20,10 @@ export const describeGroupsHandler = handler(
   DescribeGroups,
   describeGroupsAccess,
   async (request, context) => {
-    checkRepeats(request.groups)
     const operationsOf = (groupId: string) =>
       request.includeAuthorizedOperations ? groupOperations(context, groupId) : operationsOmitted
-    const groups = request.groups.map((groupId) => describe(groupId, operationsOf(groupId), context))
-    return { groups: await Promise.all(groups) }
+    const describeGroup = (groupId: string) => describe(groupId, operationsOf(groupId), context)
+    return { groups: await describeParts(request.groups, String, context, describeGroup) }
   },
 )
 

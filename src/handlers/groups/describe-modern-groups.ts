@@ -9,7 +9,7 @@ import { ConsumerGroupDescribe } from '../../protocol/apis/consumer-group-descri
 import { ShareGroupDescribe } from '../../protocol/apis/share-group-describe.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
-import { checkRepeats, mapBounded } from '../request-parts.ts'
+import { describeParts } from '../repeated-parts.ts'
 import { groupOperations, operationsOmitted } from '../security/authorized-operations.ts'
 import { checkGroupId, coordinatorErrorFields } from './group-coordinator.ts'
 import { consumerGroupDescribeAccess, failedGroup, shareGroupDescribeAccess } from './modern-access.ts'
@@ -44,9 +44,8 @@ async function describeGroups<Row>(
   context: RequestContext,
   rowOf: (member: ModernMember) => Row,
 ) {
-  checkRepeats(request.groupIds)
   const { image, features, coordinators } = context.broker
-  const groups = await mapBounded(request.groupIds, async (groupId) => {
+  const groups = await describeParts(request.groupIds, String, context, async (groupId) => {
     try {
       checkEnabled(image, `${groupType}Groups`, `a ${groupType} group`, features.level)
       checkGroupId(groupId)

@@ -8,7 +8,7 @@ import type { FetchedOffsets, FetchOffsetsCommand } from '../../machines/groups/
 import { OffsetFetch } from '../../protocol/apis/offset-fetch.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
-import { checkRepeats } from '../request-parts.ts'
+import { describeParts } from '../repeated-parts.ts'
 import { askCoordinator } from './group-coordinator.ts'
 import { failedTopic, offsetFetchAccess } from './offset-fetch-access.ts'
 
@@ -38,14 +38,19 @@ export const offsetFetchHandler = handler(
   async (request, context): Promise<Response> => {
     const { requireStable } = request
     if (context.version >= 8) {
-      checkRepeats(request.groups.flatMap(({ groupId, topics }) => (topics === null ? groupId : [])))
       const fetchGroup = context.version >= topicIdsSince ? fetchById : fetch
-      const groups = request.groups.map(({ groupId, topics, memberId, memberEpoch }) => {
-        const isMember = (memberId ?? '') !== '' || memberEpoch >= 0
-        const member = isMember ? { id: memberId ?? '', epoch: memberEpoch } : undefined
-        return fetchGroup({ groupId, topics, requireStable, member }, context)
-      })
-      return { groups: await Promise.all(groups) }
+      const groups = await describeParts(
+        request.groups,
+        ({ groupId }) => groupId,
+        context,
+        (group): Promise<GroupResponse> => {
+          const { groupId, topics, memberId, memberEpoch } = group
+          const isMember = (memberId ?? '') !== '' || memberEpoch >= 0
+          const member = isMember ? { id: memberId ?? '', epoch: memberEpoch } : undefined
+          return fetchGroup({ groupId, topics, requireStable, member }, context)
+        },
+      )
+      return { groups }
     }
     const { topics, errorCode } = await fetch(request, context)
     if (context.version >= 2 || errorCode === 0) return { topics, errorCode }

@@ -13,7 +13,8 @@ import { DescribeShareGroupOffsets } from '../../protocol/apis/describe-share-gr
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import { handler, type RequestContext } from '../handler.ts'
-import { checkRepeats, mapBounded, noError } from '../request-parts.ts'
+import { describeParts } from '../repeated-parts.ts'
+import { mapBounded, noError } from '../request-parts.ts'
 import { describeShareGroupOffsetsAccess } from './access.ts'
 import { askShareCoordinator } from './share-coordinator.ts'
 
@@ -29,15 +30,18 @@ export const describeShareGroupOffsetsHandler = handler(
   DescribeShareGroupOffsets,
   describeShareGroupOffsetsAccess,
   async (request, context) => {
-    checkRepeats(request.groups.map(({ groupId }) => groupId))
     return {
-      groups: await mapBounded(request.groups, (group) =>
-        askShareCoordinator(
-          context,
-          group.groupId,
-          () => describeOffsets(group, context),
-          (error) => ({ ...error, groupId: group.groupId, topics: [] }),
-        ),
+      groups: await describeParts(
+        request.groups,
+        ({ groupId }) => groupId,
+        context,
+        (group) =>
+          askShareCoordinator(
+            context,
+            group.groupId,
+            () => describeOffsets(group, context),
+            (error) => ({ ...error, groupId: group.groupId, topics: [] }),
+          ),
       ),
     }
   },

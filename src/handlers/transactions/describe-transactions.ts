@@ -4,7 +4,7 @@ import { errorCode } from '../../base/error-codes.ts'
 import { DescribeTransactions } from '../../protocol/apis/describe-transactions.ts'
 import type { ResponseInput } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
-import { checkRepeats } from '../request-parts.ts'
+import { describeParts } from '../repeated-parts.ts'
 import { describeTransactionsAccess, undescribedTransaction } from './access.ts'
 import { askTransactionCoordinator } from './transaction-coordinator.ts'
 
@@ -14,9 +14,10 @@ export const describeTransactionsHandler = handler(
   DescribeTransactions,
   describeTransactionsAccess,
   async ({ transactionalIds }, context) => {
-    checkRepeats(transactionalIds)
     return {
-      transactionStates: await Promise.all(transactionalIds.map((id) => describe(id, context))),
+      transactionStates: await describeParts(transactionalIds, String, context, (id) =>
+        describe(id, context),
+      ),
     }
   },
 )
