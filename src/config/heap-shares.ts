@@ -9,14 +9,14 @@ export type StateKind = keyof typeof heapShares
 
 /**
  * How far growth of each priority may fill the share of its kind, as a multiple of that share. Abandoned state stays
- * until it expires, so each priority has a reserve that the lower ones cannot take. Only 'committed offsets' and
- * 'transactions' have growth above `ordinary`.
+ * until it expires, so each priority has a reserve that the lower ones cannot take. Only groups and
+ * transactions have growth above `ordinary`.
  */
 export const shareCeilings = {
   ordinary: 1,
   /** A share group that is created before its members, as for a queue. */
   declared: 9 / 8,
-  /** The first state of a group that has members. */
+  /** The first state of a group that has members; a new member of a small group. */
   joined: 5 / 4,
   /** More state for a group or transactional id that was admitted before. */
   established: 3 / 2,

@@ -319,10 +319,13 @@ export class Executor<
   #admit(command: Command, changes: readonly Change[], { monotonicMs }: Now): void {
     const { footprint } = this.#machine
     const state = this.#state.value
-    const growth = footprint?.growth(state, command, changes) ?? null
+    const growth = footprint?.growth(state, command, changes, this.#limits.bytesMaxOf) ?? null
     if (footprint === undefined || growth === null) return
     this.#options.onGrowth?.(growth)
-    const refused = this.#limits.admit(growth, monotonicMs, () => footprint.measure(state, growth.kind))
+    const { kind } = growth
+    const measure = (bytesMax: number) =>
+      footprint.measureCharged?.(state, kind, bytesMax) ?? footprint.measure(state, kind)
+    const refused = this.#limits.admit(growth, monotonicMs, measure)
     if (refused === null) return
     if (monotonicMs - this.#limitReportedMs >= limitEventIntervalMs) {
       this.#limitReportedMs = monotonicMs

@@ -12,6 +12,7 @@ interface Usage {
   readonly measuredBytes: number
   readonly measuredMs: number
   addedBytes: number
+  isStale: boolean
 }
 
 const slack = 1 / 16
@@ -19,11 +20,11 @@ const slack = 1 / 16
 const bytesPerPauseMs = 16_000
 
 export class StateLimits {
-  readonly #bytesMaxOf: (kind: StateKind) => number
+  readonly bytesMaxOf: (kind: StateKind) => number
   readonly #usages = new Map<StateKind, Usage>()
 
   constructor(bytesMaxOf: (kind: StateKind) => number) {
-    this.#bytesMaxOf = bytesMaxOf
+    this.bytesMaxOf = bytesMaxOf
   }
 
   /** Forgets all measurements. Called when the member starts to lead, because other leaders have changed the state. */
@@ -32,28 +33,30 @@ export class StateLimits {
   }
 
   /** Counts the growth and returns null, or returns the refusal if it would exceed the limit. */
-  admit(growth: Growth, nowMs: number, measure: () => number): Refused | null {
+  admit(growth: Growth, nowMs: number, measure: (shareBytes: number) => number): Refused | null {
     const { kind, bytes, isRequired, priority = 'ordinary', exemptBytes = 0 } = growth
-    if (bytes <= 0) return null
+    if (growth.refusal !== undefined) return new Refused('POLICY_VIOLATION', growth.refusal)
     let usage = this.#usages.get(kind)
-    if (isRequired !== true) {
-      const share = this.#bytesMaxOf(kind)
+    if (bytes > 0 && isRequired !== true) {
+      const share = this.bytesMaxOf(kind)
       const bytesMax = share * shareCeilings[priority] + exemptBytes
       if (usage === undefined || isOutdated(usage, bytes, bytesMax, nowMs)) {
-        usage = { measuredBytes: measure(), measuredMs: nowMs, addedBytes: 0 }
+        usage = { measuredBytes: measure(share), measuredMs: nowMs, addedBytes: 0, isStale: false }
         this.#usages.set(kind, usage)
       }
       if (usage.measuredBytes + bytes > bytesMax) return limitReached(kind, share)
     }
-    if (usage !== undefined) usage.addedBytes += bytes
+    if (usage === undefined) return null
+    usage.addedBytes += Math.max(bytes, 0)
+    usage.isStale ||= growth.isStrict === true
     return null
   }
 }
 
 function isOutdated(usage: Usage, bytes: number, bytesMax: number, nowMs: number): boolean {
-  const { measuredBytes, measuredMs, addedBytes } = usage
+  const { measuredBytes, measuredMs, addedBytes, isStale } = usage
   if (measuredBytes + addedBytes + bytes <= bytesMax) return false
-  return addedBytes > bytesMax * slack || nowMs - measuredMs >= measuredBytes / bytesPerPauseMs
+  return isStale || addedBytes > bytesMax * slack || nowMs - measuredMs >= measuredBytes / bytesPerPauseMs
 }
 
 function limitReached(kind: StateKind, bytesMax: number): Refused {

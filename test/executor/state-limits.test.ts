@@ -22,7 +22,12 @@ t.test('the producers of past transactions do not take the reserve of existing g
       pending: new Map(),
     })
   const offsets = [{ topic: 'jobs', topicId: 'id', index: 0, startOffset: 0, leaderEpoch: 0 }]
-  const growth = groupsFootprint.growth(state, { type: 'alterShareOffsets', groupId: 'jobs', offsets }, [])!
+  const growth = groupsFootprint.growth(
+    state,
+    { type: 'alterShareOffsets', groupId: 'jobs', offsets },
+    [],
+    () => 10_000,
+  )!
   const limits = new StateLimits(() => 10_000)
   const measure = () => groupsFootprint.measure(state, growth.kind)
   t.equal(limits.admit(growth, 0, measure), null)

@@ -83,8 +83,7 @@ function commandOf(request: Request, context: RequestContext): JoinCommand {
     rebalanceTimeoutMs:
       request.rebalanceTimeoutMs <= 0 ? request.sessionTimeoutMs : request.rebalanceTimeoutMs,
     protocolType: request.protocolType,
-    // Copy the metadata: the coordinator keeps it, and a slice would keep the whole request in memory.
-    protocols: request.protocols.map(({ name, metadata }) => ({ name, metadata: Buffer.from(metadata) })),
+    protocols: request.protocols,
     freshMemberId: `${prefix}-${uuidOf(broker.world.random.bytes(16))}`,
     canBeSentBack: version >= 4,
     canSkipAssignment: version >= 9,

@@ -19,6 +19,7 @@ import { changeCodec } from '../change-codec.ts'
 import { type ShareChange, shareChangeKinds } from '../share-state/changes.ts'
 import type { CommitOffsetsCommand, TopicPartitions } from './commands.ts'
 import type { GroupMembership, StoredMember } from './group.ts'
+import { MetadataPool, metadataBytes, parseMetadata } from './metadata.ts'
 import { type ModernChange, modernChangeKinds } from './modern/changes.ts'
 
 export type GroupChange =
@@ -87,14 +88,23 @@ export const membershipShape = {
  * Copies the bytes of a decoded membership: they are slices of a batch or image, which would
  * stay in memory with them.
  */
-export function ownMembership(membership: GroupMembership): GroupMembership {
+export function ownMembership(membership: GroupMembership<Buffer>): GroupMembership {
+  const pool = new MetadataPool()
   const members = membership.members.map(
     (member): StoredMember => ({
       ...member,
-      metadata: Buffer.from(member.metadata),
+      metadata: pool.share(parseMetadata(member.metadata)),
       assignment: Buffer.from(member.assignment),
     }),
   )
+  return { ...membership, members }
+}
+
+export function membershipToWire(membership: GroupMembership): GroupMembership<Buffer> {
+  const members = membership.members.map((member) => ({
+    ...member,
+    metadata: metadataBytes(member.metadata),
+  }))
   return { ...membership, members }
 }
 
@@ -118,8 +128,8 @@ export const groupChanges = changeCodec<GroupChange>({
   groupStored: {
     kind: 1,
     layout: layout({ groupId: string, ...membershipShape }, { ...v0, name: 'groupStored' }),
-    toWire: ({ groupId, membership }) => ({ groupId, ...membership }),
-    fromWire: ({ groupId, ...membership }: { groupId: string } & GroupMembership) => ({
+    toWire: ({ groupId, membership }) => ({ groupId, ...membershipToWire(membership) }),
+    fromWire: ({ groupId, ...membership }: { groupId: string } & GroupMembership<Buffer>) => ({
       groupId,
       membership: ownMembership(membership),
     }),

@@ -8,7 +8,7 @@ import type { Deferred, ModernCommand, ModernReplies } from './modern/commands.t
 import type { ModernGroupType, ModernPhase } from './modern/group.ts'
 import type { StartCommand, StartReplies } from './modern/start-positions.ts'
 
-export interface JoinCommand extends Offer {
+export interface JoinCommand extends Offer<Buffer> {
   readonly type: 'join'
   readonly groupId: string
   /** '' when the client has no member id yet. */

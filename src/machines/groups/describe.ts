@@ -6,6 +6,7 @@ import type { GroupDescription, GroupListing } from './commands.ts'
 import type { GroupDecision } from './draft.ts'
 import type { Group } from './group.ts'
 import { metadataOf, noAssignment } from './member.ts'
+import { metadataBytes } from './metadata.ts'
 import { phaseOf } from './modern/group.ts'
 import type { GroupsState } from './state.ts'
 
@@ -22,7 +23,7 @@ export function describeGroup(group: Readonly<Group>): GroupDescription {
       instanceId: member.instanceId,
       clientId: member.clientId,
       clientHost: member.clientHost,
-      metadata: isStable ? metadataOf(member, group.protocol) : noAssignment,
+      metadata: isStable ? metadataBytes(metadataOf(member, group.protocol)) : noAssignment,
       assignment: member.assignment,
     })),
   }

@@ -5,6 +5,7 @@ import type { Footprint, Growth } from '../footprint.ts'
 import type { StoredProgress } from '../share-state/state.ts'
 import type { GroupChange } from './changes.ts'
 import type { CommitOffsetsCommand, GroupCommand } from './commands.ts'
+import { measureChargedMembers, measureMembers, membersGrowth } from './member-footprint.ts'
 import type { CommittedOffset, GroupRecord, GroupsState } from './state.ts'
 
 const groupBytes = 700
@@ -16,32 +17,18 @@ const producerBytes = 400
 /** The bytes of a share partition, including what the partition's leader holds for the group. */
 const sharePartitionBytes = 2000
 const rangeBytes = 64
-/** What a member takes besides the fields of its request: its session, timers and stored copy. */
-const memberBytes = 2000
 
 export const groupsFootprint: Footprint<GroupsState, GroupCommand, GroupChange> = {
   measure: (state, kind) => (kind === 'group members' ? measureMembers(state) : measureOffsets(state)),
-  growth(state, command) {
+  measureCharged: (state, kind, bytesMax) =>
+    kind === 'group members' ? measureChargedMembers(state, bytesMax) : measureOffsets(state),
+  growth(state, command, changes, bytesMaxOf) {
     switch (command.type) {
       case 'commitOffsets':
       case 'commitTransactionalOffsets':
         return commitGrowth(state, command)
       case 'endTransaction':
         return required(state.producers.has(command.producerId) ? 0 : producerBytes)
-      case 'join':
-        return memberGrowth(state, command, command.protocols)
-      case 'consumerHeartbeat':
-        return memberGrowth(state, command, [command.topics, command.regex, command.rackId])
-      case 'shareHeartbeat':
-        return memberGrowth(state, command, command.topics)
-      case 'sync': {
-        const stored = state.groups.get(command.groupId)?.membership.members
-        if (command.assignments.length === 0) return null
-        return { kind: 'group members', bytes: heapBytesOf(command.assignments) - heapBytesOf(stored) }
-      }
-      case 'installTarget':
-        // Allow for the copies: each partition is in a target, in an assignment, and in the table of owners.
-        return { kind: 'group members', bytes: 8 * heapBytesOf(command.targets), isRequired: true }
       case 'storeStartPositions':
         return shareGrowth(state, command.groupId, heapBytesOf(command.positions), 'joined')
       case 'openShareState':
@@ -61,7 +48,7 @@ export const groupsFootprint: Footprint<GroupsState, GroupCommand, GroupChange> 
       case 'writeShareState':
         return required(progressBytes(command))
       default:
-        return null
+        return membersGrowth(state, command, changes, bytesMaxOf('group members'))
     }
   },
 }
@@ -76,16 +63,6 @@ function offsetsGrowth(
 ): Growth {
   const exemptBytes = priority === 'ordinary' ? 0 : producerBytes * producers.size
   return { kind: 'committed offsets', bytes, priority, exemptBytes }
-}
-
-/** Groups without members count for nothing here, so that they never keep a member from joining. */
-function measureMembers({ groups, live }: Readonly<GroupsState>): number {
-  let bytes = heapBytesOf(live)
-  for (const { membership, modern } of groups.values()) {
-    if (membership.members.length > 0) bytes += heapBytesOf(membership)
-    if (modern !== null && modern.members.size > 0) bytes += heapBytesOf(modern)
-  }
-  return bytes
 }
 
 export function measureOffsets({ groups, producers, delivery }: Readonly<GroupsState>): number {
@@ -152,25 +129,6 @@ function commitGrowth(
   if (isFirst) return offsetsGrowth(state, bytes, hasMembers ? 'joined' : 'ordinary')
   // A consumer that assigns its own partitions is no member, but its topics grow too.
   return offsetsGrowth(state, bytes, hasMembers || addsOffset ? 'established' : 'ordinary')
-}
-
-/** @param offer the part of the request that a known member may have changed */
-function memberGrowth(
-  state: Readonly<GroupsState>,
-  command: { readonly groupId: string; readonly memberId: string; readonly memberEpoch?: number },
-  offer: unknown,
-): Growth | null {
-  const { groupId, memberId, memberEpoch = 0 } = command
-  const member =
-    state.live.get(groupId)?.members.get(memberId) ?? state.groups.get(groupId)?.modern?.members.get(memberId)
-  if (member === undefined && memberEpoch !== 0) return null
-  if (member === undefined)
-    return {
-      kind: 'group members',
-      bytes: memberBytes + newGroupBytes(state, groupId) + heapBytesOf(command),
-    }
-  const bytes = heapBytesOf(offer)
-  return bytes < memberBytes ? null : { kind: 'group members', bytes: bytes - heapBytesOf(member) }
 }
 
 /** @param priority applies if the group is new */

@@ -16,11 +16,12 @@ import { Malformed } from '../../base/bytes.ts'
 import { Refused } from '../../base/errors.ts'
 import { decodeSubscription } from '../../protocol/consumer-protocol.ts'
 import { isExcusedFromHeartbeats, type Member, metadataOf, type Protocol } from './member.ts'
+import { type Metadata, metadataBytes } from './metadata.ts'
 
 export type Phase = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable'
 
 /** The members of the last generation that got an assignment; none for an Empty group. */
-export interface GroupMembership {
+export interface GroupMembership<Bytes = Metadata> {
   readonly generation: number
   /** null for a simple group, which consumers without membership create with their commits. */
   readonly protocolType: string | null
@@ -28,17 +29,17 @@ export interface GroupMembership {
   readonly leader: string | null
   /** The coordinator's time of the last transition. The offsets of an Empty group age from here (KIP-211). */
   readonly changedMs: number
-  readonly members: readonly StoredMember[]
+  readonly members: readonly StoredMember<Bytes>[]
 }
 
-export interface StoredMember {
+export interface StoredMember<Bytes = Metadata> {
   readonly id: string
   readonly instanceId: string | null
   readonly clientId: string
   readonly clientHost: string
   readonly sessionTimeoutMs: number
   readonly rebalanceTimeoutMs: number
-  readonly metadata: Buffer
+  readonly metadata: Bytes
   readonly assignment: Buffer
 }
 
@@ -86,6 +87,9 @@ interface Joining {
 }
 
 export const consumerProtocolType = 'consumer'
+
+/** The limit on the metadata of all members of a classic group, which is stored in one change. */
+export const metadataBytesMax = 64 * 1024 * 1024
 
 export function emptyGroup(id: string, membership: GroupMembership): Group {
   assert(membership.members.length === 0, 'a group that is not live has no members')
@@ -195,7 +199,11 @@ export function rebalanceTimeoutMs(group: Readonly<Group>): number {
 }
 
 /** Whether a member with these protocols shares one with all members of the group. */
-export function canSpeak(group: Readonly<Group>, type: string, protocols: readonly Protocol[]): boolean {
+export function canSpeak(
+  group: Readonly<Group>,
+  type: string,
+  protocols: readonly Protocol<Buffer>[],
+): boolean {
   if (group.phase === 'Empty') return type !== '' && protocols.length > 0
   return type === group.protocolType && protocols.some(({ name }) => isShared(group, name))
 }
@@ -239,9 +247,9 @@ export function subscribedTopics(group: Readonly<Group>): ReadonlySet<string> | 
 }
 
 /** The topics in metadata of the consumer protocol; null when the bytes are something else. */
-export function topicsOf(metadata: Buffer): readonly string[] | null {
+export function topicsOf(metadata: Metadata): readonly string[] | null {
   try {
-    return decodeSubscription(metadata).topics
+    return decodeSubscription(metadataBytes(metadata)).topics
   } catch (error) {
     if (error instanceof Malformed) return null
     throw error

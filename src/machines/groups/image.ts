@@ -31,6 +31,7 @@ import {
   type GroupChange,
   groupChanges,
   membershipShape,
+  membershipToWire,
   ownMembership,
   topicIdField,
 } from './changes.ts'
@@ -118,7 +119,7 @@ function* encodeInSteps(state: Readonly<GroupsState>): Steps<Buffer> {
       name,
       partitions: committed.map((offset, at) => ({ index: indexes[at] as number, ...offset })),
     }))
-    const group = { groupId, ...membership, topics, pending }
+    const group = { groupId, ...membershipToWire(membership), topics, pending }
     groupLayout.encode(writer, group, version)
     if (work.isStepOver(weightOf(group))) yield
   }

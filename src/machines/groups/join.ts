@@ -136,7 +136,7 @@ function addMember(draft: Draft, command: JoinCommand, id: string, token: Token)
     instanceId: command.instanceId,
     clientId: command.clientId,
     clientHost: command.clientHost,
-    ...offerOf(command),
+    ...offerOf(command, group.members.values()),
     assignment: noAssignment,
     waiting: null,
     isNew: true,
@@ -153,13 +153,14 @@ function addMember(draft: Draft, command: JoinCommand, id: string, token: Token)
 /** Handles the join of a known member, which wants a rebalance or has missed the response to its last join. */
 function joinAgain(draft: Draft, command: JoinCommand, member: Member, token: Token): void {
   const { group } = draft
-  const isSettled = offersTheSame(member, command.protocols) && group.phase !== 'PreparingRebalance'
+  const offer = offerOf(command, group.members.values())
+  const isSettled = offersTheSame(member, offer.protocols) && group.phase !== 'PreparingRebalance'
   // Rebalance when the group leader rejoins, even with unchanged metadata: that is how it asks for a new assignment.
   const wantsAssignment = group.phase === 'Stable' && group.leader === member.id
   if (isSettled && !wantsAssignment) {
     draft.renew(member)
     draft.reply(token, joined(group, member))
   } else {
-    parkJoin(draft, { ...member, ...offerOf(command) }, token)
+    parkJoin(draft, { ...member, ...offer }, token)
   }
 }

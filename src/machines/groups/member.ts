@@ -1,5 +1,6 @@
 /** A member of a group. Members are immutable values: a change makes a new one. */
 import type { Token } from '../machine.ts'
+import { isSameMetadata, type Metadata, MetadataPool, noMetadata, parseMetadata } from './metadata.ts'
 
 export interface Member extends Offer {
   readonly id: string
@@ -21,28 +22,42 @@ export interface Member extends Offer {
 }
 
 /** What a member declares with every join. */
-export interface Offer {
+export interface Offer<Bytes = Metadata> {
   readonly sessionTimeoutMs: number
   readonly rebalanceTimeoutMs: number
   /** The supported protocols, the preferred one first. */
-  readonly protocols: readonly Protocol[]
+  readonly protocols: readonly Protocol<Bytes>[]
 }
 
-export interface Protocol {
+export interface Protocol<Bytes = Metadata> {
   readonly name: string
   /** The client's own bytes, which the coordinator passes on unchanged. */
-  readonly metadata: Buffer
+  readonly metadata: Bytes
 }
 
 export const noAssignment = Buffer.alloc(0)
 
-export function offerOf({ sessionTimeoutMs, rebalanceTimeoutMs, protocols }: Offer): Offer {
-  return { sessionTimeoutMs, rebalanceTimeoutMs, protocols }
+/** Converts the offer of a request. @param others the members with which it shares its metadata */
+export function offerOf(
+  { sessionTimeoutMs, rebalanceTimeoutMs, protocols }: Offer<Buffer>,
+  others: Iterable<Pick<Offer, 'protocols'>>,
+): Offer {
+  const parsed = protocols.map(({ name, metadata }) => ({ name, metadata: parseMetadata(metadata) }))
+  return { sessionTimeoutMs, rebalanceTimeoutMs, protocols: shareProtocols(parsed, others) }
 }
 
-/** Returns no bytes when the member does not support the protocol. */
-export function metadataOf(member: Member, protocol: string | null): Buffer {
-  return member.protocols.find(({ name }) => name === protocol)?.metadata ?? noAssignment
+export function shareProtocols(
+  protocols: readonly Protocol[],
+  others: Iterable<Pick<Offer, 'protocols'>>,
+): Protocol[] {
+  const pool = new MetadataPool()
+  for (const other of others) for (const { metadata } of other.protocols) pool.share(metadata)
+  return protocols.map(({ name, metadata }) => ({ name, metadata: pool.share(metadata) }))
+}
+
+/** The metadata is empty when the member does not support the protocol. */
+export function metadataOf(member: Member, protocol: string | null): Metadata {
+  return member.protocols.find(({ name }) => name === protocol)?.metadata ?? noMetadata
 }
 
 /** Whether the member declared the same protocols before, with the same bytes and in the same order. */
@@ -51,7 +66,7 @@ export function offersTheSame(member: Member, protocols: readonly Protocol[]): b
     member.protocols.length === protocols.length &&
     member.protocols.every(({ name, metadata }, index) => {
       const other = protocols[index]
-      return other !== undefined && other.name === name && other.metadata.equals(metadata)
+      return other !== undefined && other.name === name && isSameMetadata(other.metadata, metadata)
     })
   )
 }

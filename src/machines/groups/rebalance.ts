@@ -4,6 +4,7 @@ import type { JoinedMember, JoinReply } from './commands.ts'
 import type { Draft } from './draft.ts'
 import { electProtocol, type Group, haveAllJoined, rebalanceTimeoutMs, subscribedTopics } from './group.ts'
 import { type Member, metadataOf } from './member.ts'
+import { metadataBytes } from './metadata.ts'
 
 /** The minimum extension of a join phase in which no member has joined, even with a shorter rebalance timeout. */
 const postponeMsMin = 1000
@@ -133,6 +134,6 @@ function roster(group: Readonly<Group>): JoinedMember[] {
   return [...group.members.values()].map((member) => ({
     memberId: member.id,
     instanceId: member.instanceId,
-    metadata: metadataOf(member, group.protocol),
+    metadata: metadataBytes(metadataOf(member, group.protocol)),
   }))
 }

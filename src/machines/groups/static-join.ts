@@ -35,7 +35,7 @@ function replace(draft: Draft, command: JoinCommand, before: Member): Member {
     instanceId: before.instanceId,
     clientId: command.clientId,
     clientHost: command.clientHost,
-    ...offerOf(command),
+    ...offerOf(command, group.members.values()),
     assignment,
     waiting: null,
     isNew: false,

@@ -2,7 +2,10 @@
 
 import assert from 'node:assert/strict'
 import type { ErrorName } from '../../../src/base/error-codes.ts'
+import type { StateLimits } from '../../../src/executor/state-limits.ts'
 import type { GroupCommand, GroupReplies, JoinReply } from '../../../src/machines/groups/commands.ts'
+import type { GroupDecision } from '../../../src/machines/groups/draft.ts'
+import { groupsFootprint } from '../../../src/machines/groups/footprint.ts'
 import type { Group } from '../../../src/machines/groups/group.ts'
 import { groupsMachine } from '../../../src/machines/groups/groups.ts'
 import type { ClusterReader } from '../../../src/machines/groups/modern/context.ts'
@@ -46,6 +49,8 @@ export class GroupsHarness {
   steppedMs = 0
   /** The number of replicated changes. */
   changes = 0
+  /** Refuses decisions as the executor does, if it is set. */
+  limits: StateLimits | null = null
   readonly #calls = new Map<Token, Call<unknown>>()
   #tokens = 0
   #ids = 0
@@ -115,7 +120,7 @@ export class GroupsHarness {
     const token = this.#tokens
     const call = new Call<unknown>()
     this.#calls.set(token, call)
-    const decision = this.machine.decide(this.state, command, this.now, token)
+    const decision = this.#admitted(command, token, this.machine.decide(this.state, command, this.now, token))
     for (const change of decision.changes) {
       const { key, value } = this.machine.changes.encode(change)
       this.machine.apply(this.state, change)
@@ -132,6 +137,25 @@ export class GroupsHarness {
     }
     for (const group of this.state.live.values()) checkGroup(group)
     return call
+  }
+
+  #admitted(command: GroupCommand, token: Token, decision: GroupDecision): GroupDecision {
+    const { changes, volatile } = decision
+    if (this.limits === null || changes.length + volatile.length === 0) return decision
+    const growth = groupsFootprint.growth(this.state, command, changes, this.limits.bytesMaxOf)
+    const refused =
+      growth &&
+      this.limits.admit(
+        growth,
+        this.nowMs,
+        (bytesMax) => groupsFootprint.measureCharged?.(this.state, growth.kind, bytesMax) ?? 0,
+      )
+    if (refused === null) return decision
+    return {
+      changes: [],
+      volatile: [],
+      replies: [{ to: token, refused: refused.code, detail: refused.detail }],
+    }
   }
 
   #callOf(token: Token): Call<unknown> {

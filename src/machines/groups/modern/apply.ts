@@ -1,6 +1,7 @@
 /** Applies the changes of consumer groups and share groups, and maintains their indexes. */
 import { assert } from '../../../base/assert.ts'
 import { child } from '../../../base/maps.ts'
+import { shareProtocols } from '../member.ts'
 import { type GroupRecord, simpleMembership } from '../state.ts'
 import type { ModernChange } from './changes.ts'
 import { type ModernGroup, newModernGroup } from './group.ts'
@@ -72,6 +73,13 @@ function existing(group: ModernGroup, memberId: string): ModernMember {
 
 function storeMember(group: ModernGroup, id: string, profile: Profile): void {
   const before = group.members.get(id)
+  const classic = profile.classic && {
+    ...profile.classic,
+    protocols: shareProtocols(
+      profile.classic.protocols,
+      [...group.members.values()].flatMap((other) => other.profile.classic ?? []),
+    ),
+  }
   if (before !== undefined) unindexProfile(group, before.profile)
   const shared = group.subscriptions.get(profile.subscription.key) ?? {
     subscription: profile.subscription,
@@ -82,7 +90,7 @@ function storeMember(group: ModernGroup, id: string, profile: Profile): void {
   if (profile.instanceId !== null) group.instances.set(profile.instanceId, id)
   group.members.set(id, {
     ...(before ?? { id, progress: noProgress, target: noPartitions }),
-    profile: { ...profile, subscription: shared.subscription },
+    profile: { ...profile, subscription: shared.subscription, classic },
   })
 }
 

@@ -6,6 +6,8 @@
 import type { Shape } from '../../../protocol/field.ts'
 import { array, bool, bytes, int32, int64, layout, string, struct, uuid } from '../../../protocol/notation.ts'
 import { partitionOffsetsShape } from '../../../protocol/peer/start-calls.ts'
+import type { Offer } from '../member.ts'
+import { metadataBytes, parseMetadata } from '../metadata.ts'
 import type { AssignedTopic, ModernGroup, ModernGroupType } from './group.ts'
 import { type MemberProgress, type ModernMember, type Profile, subscriptionOf } from './member.ts'
 import {
@@ -66,7 +68,11 @@ type WireProgress = Omit<MemberProgress, 'assigned' | 'revoking'> & {
   assigned: WireHoldings
   revoking: WireHoldings
 }
-type WireProfile = Omit<Profile, 'subscription'> & { topics: string[]; regex: string }
+type WireProfile = Omit<Profile, 'subscription' | 'classic'> & {
+  topics: string[]
+  regex: string
+  classic: Omit<Offer<Buffer>, 'rebalanceTimeoutMs'> | null
+}
 
 function holdingsToWire(held: Holdings): WireHoldings {
   return [...held].map(([topicId, epochs]) => ({
@@ -123,6 +129,13 @@ export const modernChangeKinds = {
       ...{ groupId, memberId, ...profile },
       topics: [...profile.subscription.topics],
       regex: profile.subscription.regex,
+      classic: profile.classic && {
+        ...profile.classic,
+        protocols: profile.classic.protocols.map(({ name, metadata }) => ({
+          name,
+          metadata: metadataBytes(metadata),
+        })),
+      },
     }),
     fromWire: ({ groupId, memberId, topics, regex, classic, ...profile }: OfMember & WireProfile) => ({
       groupId,
@@ -130,12 +143,11 @@ export const modernChangeKinds = {
       profile: {
         ...profile,
         subscription: subscriptionOf(topics, regex),
-        // Copy the bytes, because a slice would keep the whole batch or image in memory.
         classic: classic && {
           ...classic,
           protocols: classic.protocols.map(({ name, metadata }) => ({
             name,
-            metadata: Buffer.from(metadata),
+            metadata: parseMetadata(metadata),
           })),
         },
       },

@@ -11,7 +11,7 @@ import type { HeartbeatCommand, JoinCommand, LeaveCommand, SyncCommand } from '.
 import type { GroupDecision } from '../draft.ts'
 import { consumerProtocolType } from '../group.ts'
 import { checkJoin, join } from '../join.ts'
-import { noAssignment, type Protocol } from '../member.ts'
+import { noAssignment, offerOf, type Protocol } from '../member.ts'
 import { classicProfile } from './classic-profile.ts'
 import { canDowngrade, downgrade, joinAsClassicGroup } from './downgrade.ts'
 import type { Edit } from './edit.ts'
@@ -43,7 +43,8 @@ export function classicJoin(edit: Edit, command: JoinCommand): GroupDecision {
     const classic = downgrade(edit, new Set([before.id]))
     return edit.include(join(classic, command, context.now, context.token, context.settings))
   }
-  const member = edit.store(memberId || freshMemberId, classicProfile(command, subscription), before)
+  const profile = classicProfile({ ...command, ...offerOf(command, []) }, subscription)
+  const member = edit.store(memberId || freshMemberId, profile, before)
   if (edit.isBumped && canDefer) return defer(edit, member)
 
   const owned = byTopicId(subscription.ownedPartitions, context.cluster.topics)

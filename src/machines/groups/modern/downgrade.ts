@@ -3,17 +3,22 @@
 import { encodeSubscription } from '../../../protocol/consumer-protocol.ts'
 import type { JoinCommand } from '../commands.ts'
 import { Draft, type GroupDecision } from '../draft.ts'
-import { consumerProtocolType, electProtocol, emptyGroup, type Group, subscribedTopics } from '../group.ts'
+import {
+  consumerProtocolType,
+  electProtocol,
+  emptyGroup,
+  type Group,
+  metadataBytesMax,
+  subscribedTopics,
+} from '../group.ts'
 import { join } from '../join.ts'
 import { type Member, noAssignment } from '../member.ts'
+import { metadataLength, parseMetadata } from '../metadata.ts'
 import { openJoinPhase } from '../rebalance.ts'
 import { simpleMembership } from '../state.ts'
 import type { Context } from './context.ts'
 import type { Edit } from './edit.ts'
 import { classicAssignment } from './embedded-protocol.ts'
-
-/** The most member metadata for a downgrade, which is stored in one change. A larger group stays a consumer group. */
-const metadataBytesMax = 64 * 1024 * 1024
 
 export function canDowngrade({ group, context }: Edit, leaving: ReadonlySet<string>): boolean {
   const { migrationPolicy, groupMaxSize } = context.settings
@@ -22,7 +27,7 @@ export function canDowngrade({ group, context }: Edit, leaving: ReadonlySet<stri
   for (const { id, profile } of group.members.values()) {
     if (leaving.has(id)) continue
     if (profile.classic === null) return false
-    for (const { metadata } of profile.classic.protocols) metadataBytes += metadata.length
+    for (const { metadata } of profile.classic.protocols) metadataBytes += metadataLength(metadata)
   }
   const remaining = group.members.size - leaving.size
   return remaining > 0 && remaining <= groupMaxSize && metadataBytes <= metadataBytesMax
@@ -81,7 +86,7 @@ function classicGroup({ group: modern, context }: Edit, leaving: ReadonlySet<str
 function expiredMember(id: string, protocol: string): Member {
   return {
     ...{ id, instanceId: null, clientId: '', clientHost: '', sessionTimeoutMs: 0, rebalanceTimeoutMs: 0 },
-    protocols: [{ name: protocol, metadata: encodeSubscription({ topics: [] }, 0) }],
+    protocols: [{ name: protocol, metadata: parseMetadata(encodeSubscription({ topics: [] }, 0)) }],
     assignment: noAssignment,
     waiting: null,
     isNew: false,

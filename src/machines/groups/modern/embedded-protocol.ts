@@ -1,6 +1,7 @@
 /** Converts between the bytes of the classic consumer protocol, which name topics, and partitions by topic id. */
 import { encodeAssignment } from '../../../protocol/consumer-protocol.ts'
 import type { Protocol } from '../member.ts'
+import { metadataBytes } from '../metadata.ts'
 import type { TopicCatalog } from './context.ts'
 import { type Holdings, listHoldings, type PartitionList } from './partitions.ts'
 
@@ -36,6 +37,9 @@ export function classicAssignment(
   )
   return encodeAssignment(
     { assignedPartitions },
-    Math.min(protocol?.metadata.readInt16BE(0) ?? 0, assignmentVersionMax),
+    Math.min(
+      protocol === undefined ? 0 : metadataBytes(protocol.metadata).readInt16BE(0),
+      assignmentVersionMax,
+    ),
   )
 }

@@ -7,7 +7,8 @@ import { Refused } from '../../../base/errors.ts'
 import { decodeAssignment, decodeSubscription } from '../../../protocol/consumer-protocol.ts'
 import { consumerProtocolType, type Group } from '../group.ts'
 import { groupOf } from '../lookup.ts'
-import { type Member, noAssignment } from '../member.ts'
+import type { Member } from '../member.ts'
+import { metadataBytes, noMetadata } from '../metadata.ts'
 import { classicProfile } from './classic-profile.ts'
 import type { Context } from './context.ts'
 import { Edit } from './edit.ts'
@@ -102,7 +103,7 @@ function convertMembers(group: Readonly<Group>, context: Context): ModernMember[
 
 function decodeMember(group: Readonly<Group>, member: Member, { cluster }: Context) {
   try {
-    const subscription = decodeSubscription(member.protocols[0]?.metadata ?? noAssignment)
+    const subscription = decodeSubscription(metadataBytes(member.protocols[0]?.metadata ?? noMetadata))
     const assignment = member.assignment.length === 0 ? null : decodeAssignment(member.assignment)
     if ((assignment?.userData?.length ?? 0) > 0 && !standardAssignors.has(group.protocol ?? '')) {
       throw cannotUpgrade(group, `the user data of its custom assignor '${group.protocol}' would be lost`)

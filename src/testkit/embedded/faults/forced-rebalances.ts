@@ -3,6 +3,7 @@
 import { Refused } from '../../../base/errors.ts'
 import type { Clock, Timer } from '../../../io/world.ts'
 import type { Group } from '../../../machines/groups/group.ts'
+import { metadataBytes } from '../../../machines/groups/metadata.ts'
 import { type ModernGroup, phaseOf } from '../../../machines/groups/modern/group.ts'
 import { joinEpoch, leaveEpoch } from '../../../machines/groups/modern/member.ts'
 import type { ClusterView, GroupCoordinator } from '../cluster-view.ts'
@@ -65,7 +66,11 @@ export class ForcedRebalances {
 function visit(coordinator: GroupCoordinator, group: Readonly<Group>): Promise<unknown>[] {
   const [member] = group.members.values()
   if (member === undefined) return []
-  const { sessionTimeoutMs, rebalanceTimeoutMs, protocols } = member
+  const { sessionTimeoutMs, rebalanceTimeoutMs } = member
+  const protocols = member.protocols.map(({ name, metadata }) => ({
+    name,
+    metadata: metadataBytes(metadata),
+  }))
   const common = { groupId: group.id, instanceId: null }
   return [
     coordinator.execute({
