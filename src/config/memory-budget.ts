@@ -36,7 +36,7 @@ export const memoryBudget = {
     'producer states': { fraction: 1 / 8, holds: 'the last batches of idempotent producers', whenFull: 'idle producers expire early' },
     'transactional ids': { fraction: 1 / 8, setting: 'lograft.transactional.ids.max', holds: 'transactional ids', whenFull: 'idle ids expire early' },
     transactions: { fraction: 1 / 64, holds: 'the partitions of open transactions, and ids over 128 characters', whenFull: rejected },
-    'committed offsets': { fraction: 1 / 12, holds: 'groups, with their offsets and share state', whenFull: rejected },
+    'committed offsets': { fraction: 1 / 12, holds: 'groups, with their offsets and share state', whenFull: `idle groups are evicted, or ${rejected}` },
     'group members': { fraction: 1 / 24, holds: 'members and their assignments', whenFull: rejected },
     // A broker holds the next four twice: in the controller's machine and in its image of the cluster.
     ACLs: { fraction: 1 / 32, holds: 'ACLs', whenFull: rejected },

@@ -57,6 +57,24 @@ These are shares of the JavaScript heap, and their use is estimated. [Operations
 
 ${table(memoryBudget.heap, (_, share) => heapShare(share))}
 
+## Groups
+
+About this many groups fit, if each reads three topics of six partitions:
+
+| groups | classic protocol | consumer protocol |
+|---|---:|---:|
+| running, with one member | 7,000 | 3,800 |
+| running, with three members | 3,500 | 2,100 |
+| with offsets, running or not | 8,000 | 5,500 |
+
+Each of the four partitions of \`__consumer_offsets\` has a quarter of both shares. [Idle groups](groups.md#how-long-offsets-stay) give way to new ones. For members:
+
+- A subscription that members share counts once, so 400 members on 200 topics take less than 1 MiB.
+- One group may fill three quarters of its partition's part, which is about 2,000 such members. Beyond that, only its own new members are rejected.
+- Groups that take less than 1/16 of the part may exceed it by a quarter, so they still join beside large ones.
+- Assignments never keep a group's own members out, and count against others only up to the limit for one group. SyncGroup is admitted
+  whatever the share holds, unless the assignments of a partition's classic groups approach eight times its part.
+
 ## The sum
 
 The buffers add up to ${Math.round(bufferBytes / MiB)} MiB and the state to ${Math.round(stateBytes / MiB)} MiB. Groups and transactions that are in use may

@@ -19,7 +19,7 @@ import { changeCodec } from '../change-codec.ts'
 import { type ShareChange, shareChangeKinds } from '../share-state/changes.ts'
 import type { CommitOffsetsCommand, TopicPartitions } from './commands.ts'
 import type { GroupMembership, StoredMember } from './group.ts'
-import { MetadataPool, metadataBytes, parseMetadata } from './metadata.ts'
+import { MetadataPool, metadataBytes, splitMetadata } from './metadata.ts'
 import { type ModernChange, modernChangeKinds } from './modern/changes.ts'
 
 export type GroupChange =
@@ -93,7 +93,7 @@ export function ownMembership(membership: GroupMembership<Buffer>): GroupMembers
   const members = membership.members.map(
     (member): StoredMember => ({
       ...member,
-      metadata: pool.share(parseMetadata(member.metadata)),
+      metadata: pool.share(splitMetadata(member.metadata)),
       assignment: Buffer.from(member.assignment),
     }),
   )

@@ -16,12 +16,12 @@ import { Malformed } from '../../base/bytes.ts'
 import { Refused } from '../../base/errors.ts'
 import { decodeSubscription } from '../../protocol/consumer-protocol.ts'
 import { isExcusedFromHeartbeats, type Member, metadataOf, type Protocol } from './member.ts'
-import { type Metadata, metadataBytes } from './metadata.ts'
+import { type MemberMetadata, metadataBytes } from './metadata.ts'
 
 export type Phase = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable'
 
 /** The members of the last generation that got an assignment; none for an Empty group. */
-export interface GroupMembership<Bytes = Metadata> {
+export interface GroupMembership<Bytes = MemberMetadata> {
   readonly generation: number
   /** null for a simple group, which consumers without membership create with their commits. */
   readonly protocolType: string | null
@@ -32,7 +32,7 @@ export interface GroupMembership<Bytes = Metadata> {
   readonly members: readonly StoredMember<Bytes>[]
 }
 
-export interface StoredMember<Bytes = Metadata> {
+export interface StoredMember<Bytes = MemberMetadata> {
   readonly id: string
   readonly instanceId: string | null
   readonly clientId: string
@@ -247,7 +247,7 @@ export function subscribedTopics(group: Readonly<Group>): ReadonlySet<string> | 
 }
 
 /** The topics in metadata of the consumer protocol; null when the bytes are something else. */
-export function topicsOf(metadata: Metadata): readonly string[] | null {
+export function topicsOf(metadata: MemberMetadata): readonly string[] | null {
   try {
     return decodeSubscription(metadataBytes(metadata)).topics
   } catch (error) {

@@ -8,11 +8,11 @@ import { sumOf } from '../../base/sum.ts'
 import type { Growth } from '../footprint.ts'
 import type { GroupChange } from './changes.ts'
 import type { GroupCommand, JoinCommand } from './commands.ts'
-import { type GroupMembership, metadataBytesMax, staticMember } from './group.ts'
-import { type Member, offerOf } from './member.ts'
-import { type Metadata, metadataLength, topicCount } from './metadata.ts'
-import type { ModernMember, Profile } from './modern/member.ts'
-import type { GroupsState } from './state.ts'
+import { type Group, type GroupMembership, metadataBytesMax, staticMember } from './group.ts'
+import { type Member, offerOf, type Protocol } from './member.ts'
+import { metadataLength, topicCount } from './metadata.ts'
+import type { Profile } from './modern/member.ts'
+import { type GroupsState, simpleMembership } from './state.ts'
 
 /** The fraction of a coordinator's part that one group may take with new members. */
 const groupRatioMax = 3 / 4
@@ -45,11 +45,65 @@ interface GroupSize {
   readonly assignments: number
 }
 
-/** What a member of either protocol holds, besides its assignment. */
-interface Holder {
-  readonly texts: readonly (string | null)[]
-  readonly metadata: readonly Metadata[]
-  readonly subscription?: Profile['subscription']
+/** Adds up the members of one group. Each join runs it over all of them, so it allocates little. */
+class Tally {
+  count = 0
+  /** The metadata of all members as a classic group stores it, for one protocol. */
+  storedMetadataBytes = 0
+  #bytes: number
+  /** A classic group's set of subscribed topics, which is built only after the members have joined. */
+  #subscribedBytes: number
+  readonly #parts = new Set<string>()
+
+  constructor(groupId: string, subscribedTopics = 0) {
+    this.#bytes = groupBytes + textBytes(groupId)
+    this.#subscribedBytes = topicBytes * subscribedTopics
+  }
+
+  get bytes(): number {
+    return this.#bytes + this.#subscribedBytes + repetitionRatio * this.storedMetadataBytes
+  }
+
+  addPending(id: string): void {
+    this.#bytes += pendingIdBytes + textBytes(id)
+  }
+
+  addClassic(
+    id: string,
+    { instanceId, clientId, clientHost }: Pick<Member, 'instanceId' | 'clientId' | 'clientHost'>,
+    protocols: readonly Protocol[],
+  ): void {
+    this.count++
+    this.#bytes +=
+      memberBytes + textBytes(id) + textBytes(instanceId ?? '') + textBytes(clientId) + textBytes(clientHost)
+    let longest = 0
+    for (const { name, metadata } of protocols) {
+      const { topics, rest } = metadata
+      longest = Math.max(longest, metadataLength(metadata))
+      // The rest changes with each generation, so the stored members have a second one during a rebalance.
+      this.#bytes += protocolBytes + textBytes(name) + (this.#isNew(rest) ? 2 * rest.length : 0)
+      if (!this.#isNew(topics)) continue
+      this.#bytes += topics.length
+      this.#subscribedBytes = Math.max(
+        this.#subscribedBytes,
+        topicBytes * topicCount(metadata) + topics.length,
+      )
+    }
+    this.storedMetadataBytes += longest
+  }
+
+  addModern(id: string, profile: Profile): void {
+    this.addClassic(id, profile, profile.classic?.protocols ?? [])
+    const { key, topics } = profile.subscription
+    this.#bytes +=
+      textBytes(profile.principal) + 2 * ((profile.rackId?.length ?? 0) + (profile.assignor?.length ?? 0))
+    this.#bytes +=
+      repetitionRatio * key.length + (this.#isNew(key) ? textBytes(key) + topicBytes * topics.size : 0)
+  }
+
+  #isNew(part: string): boolean {
+    return this.#parts.size < this.#parts.add(part).size
+  }
 }
 
 export function measureMembers(state: Readonly<GroupsState>): number {
@@ -87,26 +141,28 @@ export function membersGrowth(
   return isLeave ? { kind, bytes: 0, isStrict: true } : null
 }
 
-/** The members of a group before and after a join. */
 interface Join {
-  readonly before: readonly Holder[]
-  readonly after: readonly Holder[]
-  /** The bytes of the pending ids. */
-  readonly pendingBytes: number
+  /** The members after the join. */
+  readonly tally: Tally
+  readonly countBefore: number
 }
 
 function classicJoin({ live }: Readonly<GroupsState>, command: JoinCommand): Join {
   const { groupId, memberId, instanceId, freshMemberId } = command
   const group = live.get(groupId)
-  const members = [...(group?.members.values() ?? [])]
   const replaced =
     group && (instanceId === null ? group.members.get(memberId) : staticMember(group, instanceId))
-  const joining = { ...command, ...offerOf(command, []), id: memberId || freshMemberId }
-  return {
-    before: members.map(classicHolder),
-    after: [...members.filter((member) => member !== replaced), joining].map(classicHolder),
-    pendingBytes: pendingBytesOf([...(group?.pending ?? [])].filter((id) => id !== memberId)),
-  }
+  const tally = group === undefined ? new Tally(groupId) : liveTally(group, replaced?.id ?? memberId)
+  tally.addClassic(memberId || freshMemberId, command, offerOf(command, []).protocols)
+  return { tally, countBefore: group?.members.size ?? 0 }
+}
+
+function liveTally(group: Readonly<Group>, omittedId: string | null): Tally {
+  const tally = new Tally(group.id, group.subscribedTopics?.size)
+  for (const member of group.members.values())
+    if (member.id !== omittedId) tally.addClassic(member.id, member, member.protocols)
+  for (const id of group.pending) if (id !== omittedId) tally.addPending(id)
+  return tally
 }
 
 function modernJoin(
@@ -114,28 +170,28 @@ function modernJoin(
   groupId: string,
   changes: readonly GroupChange[],
 ): Join {
-  const holders = new Map<string, Holder>()
-  for (const member of groups.get(groupId)?.modern?.members.values() ?? [])
-    holders.set(member.id, modernHolder(member))
-  const before = [...holders.values()]
+  const members = groups.get(groupId)?.modern?.members
+  const changed = new Map<string, Profile | null>()
   for (const change of changes) {
-    if (change.type === 'memberRemoved') holders.delete(change.memberId)
-    if (change.type === 'memberStored')
-      holders.set(change.memberId, modernHolder({ id: change.memberId, profile: change.profile }))
+    if (change.type === 'memberRemoved') changed.set(change.memberId, null)
+    if (change.type === 'memberStored') changed.set(change.memberId, change.profile)
   }
-  return { before, after: [...holders.values()], pendingBytes: 0 }
+  const tally = new Tally(groupId)
+  for (const { id, profile } of members?.values() ?? []) if (!changed.has(id)) tally.addModern(id, profile)
+  for (const [id, profile] of changed) if (profile !== null) tally.addModern(id, profile)
+  return { tally, countBefore: members?.size ?? 0 }
 }
 
 function joinGrowth(
   state: Readonly<GroupsState>,
   groupId: string,
-  { before, after, pendingBytes }: Join,
+  { tally, countBefore }: Join,
   bytesMax: number,
 ): Growth {
   const size = sizeOf(state, groupId)
-  const members = holdersBytes(groupId, after) + pendingBytes
+  const members = tally.bytes
   // A member that was admitted has a margin, because it reports the partitions that it owns when it joins again.
-  const isNew = after.length > before.length
+  const isNew = tally.count > countBefore
   const groupBytesMax = isNew ? groupRatioMax * bytesMax : bytesMax
   const isSmall = members <= smallGroupRatio * bytesMax
   const growth: Growth = {
@@ -146,7 +202,7 @@ function joinGrowth(
     isStrict: true,
   }
   const name = `the members of group ${JSON.stringify(groupId)}`
-  if (sumOf(after, repeatedMetadataBytes) > metadataBytesMax)
+  if (tally.storedMetadataBytes > metadataBytesMax)
     return {
       ...growth,
       refusal: `${name} would have more than ${metadataBytesMax} bytes of metadata: split the group`,
@@ -190,77 +246,23 @@ function sizesOf(state: Readonly<GroupsState>): GroupSize[] {
 }
 
 function sizeOf({ groups, live }: Readonly<GroupsState>, groupId: string): GroupSize {
-  const record = groups.get(groupId)
+  const { modern = null, membership = simpleMembership } = groups.get(groupId) ?? {}
+  const stored = new Tally(groupId)
+  let assignments = storedAssignmentBytes(membership)
+  for (const member of membership.members)
+    stored.addClassic(member.id, member, [{ name: '', metadata: member.metadata }])
+  for (const { id, profile, target, progress } of modern?.members.values() ?? []) {
+    stored.addModern(id, profile)
+    assignments += Math.max(
+      assignedBytes(target),
+      assignedBytes(progress.assigned) + assignedBytes(progress.revoking),
+    )
+  }
   const group = live.get(groupId)
-  if (record?.modern != null && record.modern.members.size > 0) {
-    const members = [...record.modern.members.values()]
-    return {
-      members: holdersBytes(groupId, members.map(modernHolder)),
-      assignments: sumOf(members, ({ target, progress }) =>
-        Math.max(assignedBytes(target), assignedBytes(progress.assigned) + assignedBytes(progress.revoking)),
-      ),
-    }
-  }
-  const stored = (record?.membership.members ?? []).map(({ metadata, ...member }) =>
-    classicHolder({ ...member, protocols: [{ name: '', metadata }] }),
-  )
-  const liveBytes =
-    group === undefined
-      ? 0
-      : holdersBytes(groupId, [...group.members.values()].map(classicHolder), group.subscribedTopics?.size) +
-        pendingBytesOf(group.pending)
-  return {
-    // The stored members are all that a follower has. They stay until the next assignment, even if they have left.
-    members: Math.max(liveBytes, stored.length === 0 ? 0 : holdersBytes(groupId, stored)),
-    assignments: record === undefined ? 0 : storedAssignmentBytes(record.membership),
-  }
+  const liveBytes = group === undefined ? 0 : liveTally(group, null).bytes
+  // The stored members of a classic group stay until the next assignment, even if they have left.
+  return { members: Math.max(liveBytes, stored.count === 0 ? 0 : stored.bytes), assignments }
 }
-
-function classicHolder(
-  member: Pick<Member, 'id' | 'instanceId' | 'clientId' | 'clientHost' | 'protocols'>,
-): Holder {
-  const { id, instanceId, clientId, clientHost, protocols } = member
-  return {
-    texts: [id, instanceId, clientId, clientHost, ...protocols.map(({ name }) => name)],
-    metadata: protocols.map(({ metadata }) => metadata),
-  }
-}
-
-function modernHolder({ id, profile }: Pick<ModernMember, 'id' | 'profile'>): Holder {
-  const { texts, metadata } = classicHolder({ ...profile, id, protocols: profile.classic?.protocols ?? [] })
-  const { principal, rackId, assignor, subscription } = profile
-  return { texts: [...texts, principal, rackId, assignor], metadata, subscription }
-}
-
-/** @param topics the size of a classic group's set of subscribed topics, which is built after the members have joined */
-function holdersBytes(groupId: string, holders: readonly Holder[], topics = 0): number {
-  const counted = new Set<string>()
-  const isFirst = (part: string) => counted.size < counted.add(part).size
-  let bytes = groupBytes + textBytes(groupId)
-  let subscribedBytes = topicBytes * topics
-  for (const holder of holders) {
-    const { texts, metadata, subscription } = holder
-    bytes += memberBytes + sumOf(texts, (text) => (text === null ? 0 : textBytes(text)))
-    bytes += repetitionRatio * (repeatedMetadataBytes(holder) + (subscription?.key.length ?? 0))
-    if (subscription !== undefined && isFirst(subscription.key))
-      bytes += textBytes(subscription.key) + topicBytes * subscription.topics.size
-    for (const one of metadata) {
-      // The rest changes with each generation, so the stored members have a second one during a rebalance.
-      bytes += protocolBytes + (isFirst(one.rest) ? 2 * one.rest.length : 0)
-      if (!isFirst(one.topics)) continue
-      bytes += one.topics.length
-      subscribedBytes = Math.max(subscribedBytes, topicBytes * topicCount(one) + one.topics.length)
-    }
-  }
-  return bytes + subscribedBytes
-}
-
-/** A classic group stores the metadata of only one protocol. */
-const repeatedMetadataBytes = ({ metadata }: Holder): number =>
-  metadata.reduce((longest, one) => Math.max(longest, metadataLength(one)), 0)
-
-const pendingBytesOf = (ids: Iterable<string>): number =>
-  sumOf([...ids], (id) => pendingIdBytes + textBytes(id))
 
 const storedAssignmentBytes = ({ members }: GroupMembership): number =>
   sumOf(members, ({ assignment }) => bufferBytes + assignment.length)

@@ -1,6 +1,6 @@
 /** A member of a group. Members are immutable values: a change makes a new one. */
 import type { Token } from '../machine.ts'
-import { isSameMetadata, type Metadata, MetadataPool, noMetadata, parseMetadata } from './metadata.ts'
+import { isSameMetadata, type MemberMetadata, MetadataPool, noMetadata, splitMetadata } from './metadata.ts'
 
 export interface Member extends Offer {
   readonly id: string
@@ -22,14 +22,14 @@ export interface Member extends Offer {
 }
 
 /** What a member declares with every join. */
-export interface Offer<Bytes = Metadata> {
+export interface Offer<Bytes = MemberMetadata> {
   readonly sessionTimeoutMs: number
   readonly rebalanceTimeoutMs: number
   /** The supported protocols, the preferred one first. */
   readonly protocols: readonly Protocol<Bytes>[]
 }
 
-export interface Protocol<Bytes = Metadata> {
+export interface Protocol<Bytes = MemberMetadata> {
   readonly name: string
   /** The client's own bytes, which the coordinator passes on unchanged. */
   readonly metadata: Bytes
@@ -42,7 +42,7 @@ export function offerOf(
   { sessionTimeoutMs, rebalanceTimeoutMs, protocols }: Offer<Buffer>,
   others: Iterable<Pick<Offer, 'protocols'>>,
 ): Offer {
-  const parsed = protocols.map(({ name, metadata }) => ({ name, metadata: parseMetadata(metadata) }))
+  const parsed = protocols.map(({ name, metadata }) => ({ name, metadata: splitMetadata(metadata) }))
   return { sessionTimeoutMs, rebalanceTimeoutMs, protocols: shareProtocols(parsed, others) }
 }
 
@@ -56,7 +56,7 @@ export function shareProtocols(
 }
 
 /** The metadata is empty when the member does not support the protocol. */
-export function metadataOf(member: Member, protocol: string | null): Metadata {
+export function metadataOf(member: Member, protocol: string | null): MemberMetadata {
   return member.protocols.find(({ name }) => name === protocol)?.metadata ?? noMetadata
 }
 

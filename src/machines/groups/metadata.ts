@@ -4,30 +4,31 @@
  * smaller than buffers.
  */
 
-export interface Metadata {
+export interface MemberMetadata {
   /** The version and topics of a consumer's subscription; '' for metadata in a different format. */
   readonly topics: string
   readonly rest: string
 }
 
-export const noMetadata: Metadata = { topics: '', rest: '' }
+export const noMetadata: MemberMetadata = { topics: '', rest: '' }
 
 /** The int16 version, and the int32 count of the topics. */
 const headerBytes = 6
 
-export function parseMetadata(bytes: Buffer): Metadata {
+export function splitMetadata(bytes: Buffer): MemberMetadata {
   const end = topicsEnd(bytes)
   return { topics: bytes.toString('latin1', 0, end), rest: bytes.toString('latin1', end) }
 }
 
-export const metadataBytes = ({ topics, rest }: Metadata): Buffer => Buffer.from(topics + rest, 'latin1')
+export const metadataBytes = ({ topics, rest }: MemberMetadata): Buffer =>
+  Buffer.from(topics + rest, 'latin1')
 
-export const metadataLength = ({ topics, rest }: Metadata): number => topics.length + rest.length
+export const metadataLength = ({ topics, rest }: MemberMetadata): number => topics.length + rest.length
 
-export const isSameMetadata = (one: Metadata, other: Metadata): boolean =>
+export const isSameMetadata = (one: MemberMetadata, other: MemberMetadata): boolean =>
   one.topics === other.topics && one.rest === other.rest
 
-export function topicCount({ topics }: Metadata): number {
+export function topicCount({ topics }: MemberMetadata): number {
   return topics === '' ? 0 : Buffer.from(topics.slice(0, headerBytes), 'latin1').readUInt32BE(2)
 }
 
@@ -45,7 +46,7 @@ function topicsEnd(bytes: Buffer): number {
 export class MetadataPool {
   readonly #parts = new Map<string, string>()
 
-  share({ topics, rest }: Metadata): Metadata {
+  share({ topics, rest }: MemberMetadata): MemberMetadata {
     return { topics: this.#share(topics), rest: this.#share(rest) }
   }
 

@@ -1,8 +1,10 @@
 // @slow
 /** The limits on members, with the part of one coordinator in a broker with 1 GiB. */
+import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { heapShares } from '../../../src/config/heap-shares.ts'
 import { StateLimits } from '../../../src/executor/state-limits.ts'
+import { measureOffsets } from '../../../src/machines/groups/footprint.ts'
 import { measureMembers } from '../../../src/machines/groups/member-footprint.ts'
 import { encodeSubscription } from '../../../src/protocol/consumer-protocol.ts'
 import { Client, type GroupsHarness, stabilize } from './harness.ts'
@@ -124,4 +126,39 @@ t.test('a classic group stays small enough to be stored, whatever the heap', asy
   const metadata = Buffer.alloc(2 ** 22)
   const { admitted, detail } = fill((n) => new Client(harness, `${n}`, { metadata, version: 3 }))
   t.match({ members: admitted.length, detail }, { members: 16, detail: /bytes of metadata/ })
+})
+
+t.test('memory.md says how many ordinary groups fit', async (t) => {
+  const page = readFileSync(new URL('../../../../docs/reference/memory.md', import.meta.url), 'utf8')
+  const subscribed = topics.slice(0, 3)
+  function ordinary(protocol: string, members: number) {
+    const stage = limitedStage(partBytes, 6)
+    const { harness } = stage
+    const ids = namesOf(members, 'member-')
+    if (protocol === 'classic') elect(ids.map((_, n) => classic(harness, n, 'g', subscribed))).sync()
+    else for (const id of ids) stage.heartbeat(id, 0, { topics: subscribed })
+    const { live, groups } = harness.state
+    const memberId = live.get('g')?.leader ?? ids[0]
+    const generation =
+      live.get('g')?.generation ?? groups.get('g')?.modern?.members.get(ids[0] ?? '')?.progress.epoch
+    const committer = Object.assign(new Client(harness, 'committer'), { memberId, generation })
+    for (const topic of subscribed) for (let index = 0; index < 6; index++) committer.commit(topic, index, 1)
+    return harness.state
+  }
+  for (const [row, members, measure, kind] of [
+    ['running, with one member', 1, measureMembers, 'group members'],
+    ['running, with three members', 3, measureMembers, 'group members'],
+    ['with offsets, running or not', 1, measureOffsets, 'committed offsets'],
+  ] as const) {
+    const [, , ...counts] =
+      page
+        .split('\n')
+        .find((line) => line.startsWith(`| ${row} |`))
+        ?.split('|') ?? []
+    for (const [column, protocol] of ['classic', 'consumer'].entries()) {
+      const bytes = Number(counts[column]?.replace(',', '')) * measure(ordinary(protocol, members))
+      const ratio = bytes / (2 ** 29 * heapShares[kind])
+      t.ok(ratio > 0.75 && ratio <= 1, `${protocol} groups ${row} fill ${ratio} of their share`)
+    }
+  }
 })

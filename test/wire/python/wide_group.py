@@ -15,8 +15,10 @@ def consume(name):
     consumer.subscribe(topics)
     while name in running:
         record = consumer.poll(2)
-        if record is not None and record.error():
-            sys.stdout.write(json.dumps({'event': 'failed', 'error': record.error().name()}) + '\n')
+        error = record is not None and record.error()
+        # librdkafka's own errors, such as timeouts on a busy machine, have negative codes, and it retries them.
+        if error and (error.code() > 0 or error.fatal() or error.name() == '_FATAL'):
+            sys.stdout.write(json.dumps({'event': 'failed', 'error': error.name()}) + '\n')
     consumer.close()
 
 

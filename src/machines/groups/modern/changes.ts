@@ -7,7 +7,7 @@ import type { Shape } from '../../../protocol/field.ts'
 import { array, bool, bytes, int32, int64, layout, string, struct, uuid } from '../../../protocol/notation.ts'
 import { partitionOffsetsShape } from '../../../protocol/peer/start-calls.ts'
 import type { Offer } from '../member.ts'
-import { metadataBytes, parseMetadata } from '../metadata.ts'
+import { metadataBytes, splitMetadata } from '../metadata.ts'
 import type { AssignedTopic, ModernGroup, ModernGroupType } from './group.ts'
 import { type MemberProgress, type ModernMember, type Profile, subscriptionOf } from './member.ts'
 import {
@@ -147,7 +147,7 @@ export const modernChangeKinds = {
           ...classic,
           protocols: classic.protocols.map(({ name, metadata }) => ({
             name,
-            metadata: parseMetadata(metadata),
+            metadata: splitMetadata(metadata),
           })),
         },
       },

@@ -13,7 +13,7 @@ import {
 } from '../group.ts'
 import { join } from '../join.ts'
 import { type Member, noAssignment } from '../member.ts'
-import { metadataLength, parseMetadata } from '../metadata.ts'
+import { metadataLength, splitMetadata } from '../metadata.ts'
 import { openJoinPhase } from '../rebalance.ts'
 import { simpleMembership } from '../state.ts'
 import type { Context } from './context.ts'
@@ -86,7 +86,7 @@ function classicGroup({ group: modern, context }: Edit, leaving: ReadonlySet<str
 function expiredMember(id: string, protocol: string): Member {
   return {
     ...{ id, instanceId: null, clientId: '', clientHost: '', sessionTimeoutMs: 0, rebalanceTimeoutMs: 0 },
-    protocols: [{ name: protocol, metadata: parseMetadata(encodeSubscription({ topics: [] }, 0)) }],
+    protocols: [{ name: protocol, metadata: splitMetadata(encodeSubscription({ topics: [] }, 0)) }],
     assignment: noAssignment,
     waiting: null,
     isNew: false,
