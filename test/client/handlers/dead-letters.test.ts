@@ -27,7 +27,8 @@ t.test('a dead letter that is denied stays unfinished, and holds up no rebalance
     await until(() => joining.assignment.length > 0)
     t.ok(Date.now() - start < 15_000, `the rebalance took ${Date.now() - start} ms`)
     await consumer.close()
-    t.match(await client.admin().committedOffsets('g'), [{ offset: 0 }])
+    const committed = await client.admin().committedOffsets('g')
+    t.equal(committed.find(({ topic }) => topic === 'jobs')?.offset, 0)
   })
 })
 

@@ -195,6 +195,6 @@ export const jobBugs: readonly Bug[] = [
     caughtBy: /queue-deleted:/,
     seed: 0,
     scenario: withJobs({ isDeclared: true, backoff, deadLetters: 'copies' }, [], { hazards: ['retention'] }),
-    edits: [edit('broker/partitions/queue-limit', '!settings.isQueue', 'true')],
+    edits: [edit('broker/partitions/queue-limit', '!hasHold(settings)', 'true')],
   },
 ]
