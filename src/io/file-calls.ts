@@ -17,6 +17,9 @@ interface EncodedWrite {
   readonly position: number
 }
 
+/** Other users get no access, even in a directory whose mode lograft may not change. */
+const fileMode = 0o640
+
 /** @param data the memory that `read` fills and `write` writes */
 export function fileCalls(data: Buffer) {
   return {
@@ -38,11 +41,11 @@ export function fileCalls(data: Buffer) {
 /** Without O_NOATIME, a cached read updates the access time, for which it may wait for the file system's journal. */
 function open(path: string, flags: number): number {
   try {
-    return fs.openSync(path, flags | O_NOATIME, 0o644)
+    return fs.openSync(path, flags | O_NOATIME, fileMode)
   } catch (error) {
     // Only a file's owner may use the flag.
     if (O_NOATIME === 0 || (error as NodeJS.ErrnoException).code !== 'EPERM') throw error
-    return fs.openSync(path, flags, 0o644)
+    return fs.openSync(path, flags, fileMode)
   }
 }
 

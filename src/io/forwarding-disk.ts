@@ -22,6 +22,9 @@ export class ForwardingDisk implements Disk {
   mkdir(path: string): void {
     this.#disk.mkdir(path)
   }
+  denyOthers(path: string): boolean {
+    return this.#disk.denyOthers?.(path) === true
+  }
   list(path: string): string[] {
     return this.#disk.list(path)
   }

@@ -32,6 +32,8 @@ interface Deletions {
   count: number
 }
 
+const stickyBit = 0o1000
+
 /**
  * The disk of the machine, through node:fs. Calls that the page cache serves are synchronous; calls that may reach the
  * device use the thread pool.
@@ -80,6 +82,19 @@ export class NodeDisk implements Disk {
 
   mkdir(path: string): void {
     attempt(`mkdir ${path}`, () => this.#caller.call('mkdir', path))
+  }
+
+  denyOthers(path: string): boolean {
+    if (this.#isWindows) return false
+    try {
+      const { mode } = fs.statSync(path)
+      if ((mode & stickyBit) !== 0) return false
+      if ((mode & fs.constants.S_IRWXO) !== 0) fs.chmodSync(path, mode & 0o7770)
+      return true
+    } catch {
+      // File systems without modes refuse with various codes. A failing disk also fails the calls that follow.
+      return false
+    }
   }
 
   list(path: string): string[] {

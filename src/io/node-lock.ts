@@ -72,7 +72,7 @@ const heldByUs = new Set<string>()
 
 function openUnlessLocked(path: string, flag: number): number | null {
   try {
-    return fs.openSync(path, O_RDWR | O_CREAT | flag, 0o644)
+    return fs.openSync(path, O_RDWR | O_CREAT | flag, 0o640)
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
     if (flag !== 0 && (code === 'EAGAIN' || code === 'EBUSY')) return null

@@ -101,6 +101,11 @@ export interface Disk {
   open(path: string, mode: 'read' | 'write' | 'create', purpose?: WritePurpose): File
   /** Creates the directory and its parents where they do not exist. */
   mkdir(path: string, purpose?: WritePurpose): void
+  /**
+   * Takes all access away from users who are neither its owner nor in its group. Returns false if this process may not
+   * change it, if it is missing, or if it is a directory for everyone, such as /tmp. Absent where files have no modes.
+   */
+  denyOthers?(path: string): boolean
   /** The names in a directory, sorted, without those of foreign-files.ts. Throws ENOENT when it does not exist. */
   list(path: string): string[]
   /** null when the path does not exist. */

@@ -1,6 +1,7 @@
 /** The data directory of one broker: its identity, and the moves of its replicas' directories. See layout.ts. */
 import { moveDirectory, syncParents } from '../../io/directories.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
+import { makePrivate } from '../../io/private-directory.ts'
 import { Semaphore } from '../../io/waiting.ts'
 import type { Disk, World } from '../../io/world.ts'
 import type { StoredFile } from '../../log/files/stored-file.ts'
@@ -19,6 +20,7 @@ import {
   writeIdentity,
 } from './identity.ts'
 import { type KeptReason, keptCopiesIn, keptPath } from './kept-copies.ts'
+import { brokerEntries } from './layout.ts'
 import { prefetchPartitions } from './prefetch.ts'
 import { StandingStore } from './standing-store.ts'
 
@@ -31,6 +33,13 @@ export interface Orphan {
 /** The names in `partitions/` that consist of a topic id and numbers. Other entries are not lograft's. @throws Faulted */
 export function replicaDirectoriesIn(disk: Disk, dataDir: string): string[] {
   return disk.list(`${dataDir}/partitions`).filter((name) => /^[0-9a-f-]{36}-[\d.]+$/.test(name))
+}
+
+function isBrokerEntry(name: string): boolean {
+  return brokerEntries.some(([pattern]) => {
+    const [start = '', variable] = pattern.split('/')[0]?.split('<') ?? []
+    return variable === undefined ? name === start : name.startsWith(start)
+  })
 }
 
 export class DataDirectory {
@@ -132,6 +141,7 @@ export class DataDirectory {
       if (found === null) await standings.complete()
       if (identity !== found) await writeIdentity(disk, path, identity)
       disk.mkdir(`${path}/deleted`)
+      makePrivate(disk, path, isBrokerEntry)
       const directory = new DataDirectory(world, path, lock, identity, standings, freshUuid())
       await directory.#migrateForgotten()
       standings.removePlaceholders(names)

@@ -9,6 +9,7 @@ import {
   StoreFaulted,
 } from '../../io/object-store.ts'
 import { dirname } from '../../io/paths.ts'
+import { makePrivate } from '../../io/private-directory.ts'
 import type { World } from '../../io/world.ts'
 import { checkKey, isKeyName } from './keys.ts'
 import type { StoreCalls } from './store-session.ts'
@@ -17,6 +18,10 @@ import type { StoreCalls } from './store-session.ts'
 const uploadsName = '~uploads'
 /** An upload that has not changed for this long belongs to a broker that was killed. */
 const abandonedAfterMs = 3_600_000
+
+/** The directories at the top of a store: those of the clusters, by their ids, and that of the uploads. */
+const isOwnName = (name: string): boolean =>
+  name === uploadsName || /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(name)
 
 const refusalCodes = ['EACCES', 'EPERM', 'EROFS', 'ENOTDIR', 'EEXIST', 'ERR_ACCESS_DENIED']
 
@@ -37,6 +42,8 @@ export class DirectoryStore implements StoreCalls {
       const path = this.#pathOf(key)
       const uploads = `${this.#root}/${uploadsName}`
       disk.mkdir(uploads)
+      // Every start puts a probe, so this also reaches the objects of earlier releases.
+      makePrivate(disk, this.#root, isOwnName)
       this.#removeAbandoned(uploads)
       const upload = `${uploads}/${random.bytes(16).toString('hex')}`
       try {

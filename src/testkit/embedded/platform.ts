@@ -85,6 +85,9 @@ class MemoryDisk extends ForwardingDisk {
   override mkdir(path: string): void {
     this.#diskOf(path).mkdir(path)
   }
+  override denyOthers(path: string): boolean {
+    return this.#diskOf(path).denyOthers?.(path) === true
+  }
   override list(path: string): string[] {
     return this.#diskOf(path).list(path)
   }

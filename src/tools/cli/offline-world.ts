@@ -41,6 +41,11 @@ class OwnerDisk extends NodeDisk {
     this.#create(path, () => super.mkdir(path))
   }
 
+  /** The broker may reach a mount point that belongs to root only as one of the other users. */
+  override denyOthers(path: string): boolean {
+    return statSync(path, { throwIfNoEntry: false })?.uid === this.#owner.uid && super.denyOthers(path)
+  }
+
   override lock(path: string): { release(): void } | null {
     return this.#create(path, () => super.lock(path))
   }

@@ -13,6 +13,7 @@ import type { Static, TSchema } from '@sinclair/typebox'
 import { sizeOf } from '../../../base/bytes.ts'
 import { syncParents } from '../../../io/directories.ts'
 import { dirname } from '../../../io/paths.ts'
+import { makePrivate } from '../../../io/private-directory.ts'
 import type { Disk } from '../../../io/world.ts'
 import { FilePool } from '../../../log/files/file-pool.ts'
 import { temporarySuffix } from '../../../log/files/names.ts'
@@ -71,6 +72,7 @@ export class BackupDirectory {
     const lock = this.#disk.lock(`${path}/lock`)
     if (lock === null)
       throw new BackupFailed(`another backup is being written to ${path}: wait for it to end`)
+    makePrivate(this.#disk, path, (name) => [catalogName, 'manifests', 'objects'].includes(name))
     return lock
   }
 
