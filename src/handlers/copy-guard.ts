@@ -28,6 +28,7 @@ const writes: { readonly [api: string]: Write } = {
   CreatePartitions: 'settings',
   IncrementalAlterConfigs: 'settings',
   CreateAcls: 'settings',
+  DeleteAcls: 'settings',
   DeleteRecords: 'other',
   DiscardSnapshot: 'other',
   AlterSnapshots: 'other',

@@ -1,4 +1,4 @@
-/** Decides which ACLs are created in the target, so that nobody gets more access than in the source. */
+/** Decides which ACLs are created and removed in the target, so that nobody gets more access than in the source. */
 import { canonicalAddress } from '../../base/ip-address.ts'
 import { type Acl, type AclResourceType, aclWildcard, wildcardPrincipal } from '../../protocol/acl.ts'
 import { abridged, noteOn, problemWith, type Remark, type Resource } from './findings.ts'
@@ -16,13 +16,21 @@ export interface AclScope {
   readonly foreignTopics: readonly string[]
   /** Whether the source compares ACL hosts as text, as Kafka does. lograft compares them as IP addresses. */
   readonly comparesHostsAsText: boolean
+  /** Whether the target may have ACLs of its own for a principal. */
+  readonly isKept: (principal: string) => boolean
+  /** Whether an ACL that the source lacks may be removed, because the source is known to have had it. */
+  readonly isRemovable: (acl: Acl) => boolean
 }
 
 export interface AclPlan {
   /** The denying ACLs. They must be created before any of `allows`. */
   readonly denies: readonly Acl[]
   readonly allows: readonly Acl[]
+  /** The ACLs that the source has revoked. */
+  readonly revoked: readonly Acl[]
   readonly remarks: readonly Remark[]
+  /** The notes and problems about the other ACLs that only the target has. */
+  readonly surplus: readonly Remark[]
 }
 
 export function planAcls(source: readonly Acl[], target: readonly Acl[], scope: AclScope): AclPlan {
@@ -43,6 +51,8 @@ export function planAcls(source: readonly Acl[], target: readonly Acl[], scope: 
   const missing = allows
     .filter(isMissing)
     .map((acl) => ({ acl, obstacle: obstacleTo(acl, ineffectiveDenies, scope) }))
+  const surplus = target.filter((acl) => isSelected(acl) && !inSource.has(keyOf(acl)))
+  const isRevoked = (acl: Acl): boolean => !scope.isKept(acl.principal) && scope.isRemovable(acl)
   return {
     denies: denies.filter(isMissing),
     allows: missing.flatMap(({ acl, obstacle }) => (obstacle === null ? acl : [])),
@@ -56,11 +66,20 @@ export function planAcls(source: readonly Acl[], target: readonly Acl[], scope: 
             'it has no effect in lograft, which matches only users and single addresses',
           ),
         ),
-      ...target
-        .filter((acl) => isAllow(acl) && isSelected(acl) && !inSource.has(keyOf(acl)))
-        .map((acl) => noteOn(resourceOf(acl), 'only the target has it, and keeps it')),
     ],
+    revoked: surplus.filter(isRevoked),
+    surplus: surplus.filter((acl) => !isRevoked(acl)).map((acl) => remarkOnSurplus(acl, scope)),
   }
+}
+
+/** The target does not record who has created an ACL, so only the user can tell a revoked one from the target's own. */
+function remarkOnSurplus(acl: Acl, { isKept }: AclScope): Remark {
+  if (isKept(acl.principal)) return noteOn(resourceOf(acl), 'only the target has it, and keeps it')
+  return problemWith(
+    resourceOf(acl),
+    'only the target has it. If the source has revoked it, remove it with lograft acl remove. ' +
+      "If it is the target's own, name its principal in --keep-acls",
+  )
 }
 
 function obstacleTo(allow: Acl, ineffectiveDenies: readonly Acl[], scope: AclScope): Remark | null {
@@ -86,7 +105,7 @@ function obstacleTo(allow: Acl, ineffectiveDenies: readonly Acl[], scope: AclSco
   return null
 }
 
-const isAllow = ({ permissionType }: Acl): boolean => permissionType === 'Allow'
+export const isAllow = ({ permissionType }: Acl): boolean => permissionType === 'Allow'
 
 /**
  * Whether the ACL has no effect in lograft. lograft supports neither principals such as Group:admins nor IP ranges,
@@ -121,7 +140,7 @@ function overlap(a: Acl, b: Acl): boolean {
   return covers(a, b.resourceName) || covers(b, a.resourceName)
 }
 
-const keyOf = (acl: Acl): string =>
+export const keyOf = (acl: Acl): string =>
   JSON.stringify([
     acl.resourceType,
     acl.patternType,

@@ -3,7 +3,7 @@
 import type { TopicPartition } from '../../../client/client.ts'
 import { findFeatureLevel, partitionName } from '../../../client/internal.ts'
 import { BoundedMap } from '../../base/maps.ts'
-import { findAclChanges } from './acls.ts'
+import { findAclChanges, SeenAcls } from './acls.ts'
 import { carryOver, partitionsBehind, readCheckpoint, type SourceCheckpoint } from './checkpoint.ts'
 import {
   abridged,
@@ -25,6 +25,7 @@ import { compareRecords, copiedRanges, planRecords, remarksOn } from './record-f
 import { type ComparisonDepth, type PartitionComparison, RecordCopier } from './records/record-copier.ts'
 import { RemarkLog } from './remark-log.ts'
 import { findForbiddenGroups, findHidden } from './rights.ts'
+import { SchemaUse } from './schema-use.ts'
 import { findSchemaChanges, wholeRegistry } from './schemas.ts'
 import type { NameSelection } from './selection.ts'
 import type { Side } from './side.ts'
@@ -45,6 +46,10 @@ export interface MigrationOptions {
   readonly topics: NameSelection
   readonly groups: NameSelection
   readonly copiesAcls: boolean
+  /** The principals for which the target may have ACLs of its own. */
+  readonly keptPrincipals?: NameSelection
+  /** Whether records may be copied without their schemas. */
+  readonly omitsSchemas?: boolean
   /** Whether the copied topics reject other writers until they are promoted. */
   readonly isReadOnly?: boolean
   /** The replication factor of new topics; undefined for the target's default. */
@@ -105,6 +110,8 @@ export class Migration {
   #isProtected = false
   readonly #targetState: TargetState
   readonly #log = new RemarkLog()
+  readonly #seenAcls = new SeenAcls()
+  readonly #schemaUse: SchemaUse
   /** The oldest checkpoint whose records are still being copied. Without it, a copy that lags would never reach one. */
   #awaited: SourceCheckpoint | null = null
   /** The latest checkpoint whose records are copied. */
@@ -137,6 +144,7 @@ export class Migration {
       health: () => ({ asOfMs: this.#completeAsOfMs, problems: this.#log.problems.length }),
     })
     this.#groups = new Groups(source, target, options.groups)
+    this.#schemaUse = new SchemaUse(source)
   }
 
   progress(): MigrationProgress {
@@ -237,6 +245,7 @@ export class Migration {
         repeat(() => this.#copySnapshots(), relaxed),
         repeat(async () => this.#recordRemarks(), relaxed),
         repeat(() => this.#hidden(), relaxed),
+        repeat(() => this.#missingSchemas(), relaxed),
         repeat(report, () => Math.min(followIntervalMs, reportPauseMs)),
         run(() => this.#leftBehind()),
       ])
@@ -445,6 +454,7 @@ export class Migration {
       ...offsets,
       ...(depth === 'plan' ? await this.#missingRights(list, offsets.filter(isChange)) : []),
       ...(await this.#hidden()),
+      ...(await this.#missingSchemas()),
       ...runningGroups(groups),
       ...(await findSnapshotChanges(source, target, list.pairs, records.ranges)),
       ...(await this.#leftBehind()),
@@ -477,7 +487,7 @@ export class Migration {
   }
 
   async #aclFindings(list: TopicList): Promise<MigrationFinding[]> {
-    const { source, target, topics, groups, copiesAcls } = this.#options
+    const { source, target, topics, groups, copiesAcls, keptPrincipals } = this.#options
     if (!copiesAcls) return []
     return orProblem(wholeCluster, async () => {
       const features = await source.call('a connection', (admin) => admin.describeFeatures())
@@ -492,7 +502,8 @@ export class Migration {
         },
       }
       const comparesHostsAsText = findFeatureLevel(features) === undefined
-      return findAclChanges(source, target, { selected, comparesHostsAsText }, () =>
+      const isKept = (principal: string): boolean => keptPrincipals?.has(principal) === true
+      return findAclChanges(source, target, { selected, comparesHostsAsText, isKept }, this.#seenAcls, () =>
         findForeignTopics(this.#copier, list),
       )
     })
@@ -501,6 +512,14 @@ export class Migration {
   async #schemaFindings(): Promise<MigrationFinding[]> {
     const { source, target } = this.#options
     return source.registry === null ? [] : orProblem(wholeRegistry, () => findSchemaChanges(source, target))
+  }
+
+  async #missingSchemas(): Promise<Remark[]> {
+    const { source, omitsSchemas } = this.#options
+    if (source.registry !== null || omitsSchemas === true) return []
+    return orProblem(wholeRegistry, async () =>
+      this.#schemaUse.findProblems((await this.#listTopics()).pairs),
+    )
   }
 
   #leftBehind(): Promise<Remark[]> {

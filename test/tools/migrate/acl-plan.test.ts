@@ -15,15 +15,37 @@ const allow = (resourceName: string, others: Partial<Acl> = {}): Acl => ({
 })
 const deny = (name: string, others: Partial<Acl> = {}) => allow(name, { ...others, permissionType: 'Deny' })
 const plan = (source: Acl[], target: Acl[] = [], scope: Partial<AclScope> = {}) =>
-  planAcls(source, target, { selected: {}, foreignTopics: [], comparesHostsAsText: true, ...scope })
+  planAcls(source, target, {
+    selected: {},
+    foreignTopics: [],
+    comparesHostsAsText: true,
+    isKept: () => false,
+    isRemovable: () => false,
+    ...scope,
+  })
 
-t.test('only missing ACLs are created, and those that only the target has get a note', async (t) => {
-  const { allows, denies, remarks } = plan(
-    [allow('a'), allow('b'), deny('c')],
-    [allow('a'), allow('revoked')],
-  )
+t.test('only missing ACLs are created', async (t) => {
+  const { allows, denies } = plan([allow('a'), allow('b'), deny('c')], [allow('a')])
   t.strictSame([allows, denies], [[allow('b')], [deny('c')]])
-  t.match(remarks, [{ type: 'note', name: /revoked/ }])
+})
+
+t.test('an ACL that only the target has is removed, kept or a problem', async (t) => {
+  const own = allow('seen', { principal: 'User:monitor' })
+  const { revoked, surplus } = plan(
+    [],
+    [allow('seen'), deny('seen'), own, allow('a'), deny('b'), allow('tmp')],
+    {
+      selected: { Topic: { selection: new NameSelection([], ['tmp']), names: [] } },
+      isKept: (principal) => principal === own.principal,
+      isRemovable: ({ resourceName }) => resourceName === 'seen',
+    },
+  )
+  t.strictSame(revoked, [allow('seen'), deny('seen')])
+  t.match(surplus, [
+    { type: 'note', name: /monitor/ },
+    { type: 'problem', name: /^Allow .*'a'/ },
+    { type: 'problem', name: /^Deny .*'b'/ },
+  ])
 })
 
 t.test('a selection keeps the denying ACLs that restrict a selected allowing one', async (t) => {

@@ -41,6 +41,40 @@ t.test("no ACL opens the target's own records, even in a topic whose name the so
   t.strictSame(await aclsOf(sides.target), ['Describe kafka-cluster'])
 })
 
+t.test('an ACL that the source has revoked since the last run is a problem', async (t) => {
+  const sides = await startSides(t, {
+    source: withAcls({ user: 'shop', allow: ['Read'], topic }),
+    target: withAcls(),
+  })
+  t.notMatch(await migrate(sides), 'problem')
+  await sides.source.admin.deleteAcls(await sides.source.admin.describeAcls())
+  t.match(await migrate(sides), /problem: acl Allow User:shop Read on Topic 'orders': only the target has it/)
+  t.notMatch(await migrate(sides, { keptPrincipals: new NameSelection(['User:sh*']) }), 'problem')
+  t.strictSame(await aclsOf(sides.target), ['Read orders'])
+})
+
+for (const isOpen of [false, true]) {
+  t.test(
+    `a running copy ${isOpen ? 'reports a revoked ACL if a removal would open the topic' : 'removes a revoked ACL'}`,
+    async (t) => {
+      const sides = await startSides(t, {
+        source: withAcls({ user: 'shop', allow: ['Read'], topic }),
+        target: {
+          ...withAcls({ user: 'monitor', allow: ['Describe'], cluster: true }),
+          settings: { 'allow.everyone.if.no.acl.found': isOpen },
+        },
+      })
+      const { output } = follow(t, sides)
+      await until('the ACL is copied', () => output().includes('create 1 ACL'))
+      await sides.source.admin.deleteAcls(await sides.source.admin.describeAcls())
+      await until('the revocation is seen', () =>
+        output().includes(isOpen ? 'problem: acl Allow User:shop' : 'remove 1 revoked ACL'),
+      )
+      t.strictSame(await aclsOf(sides.target), ['Describe kafka-cluster', ...(isOpen ? ['Read orders'] : [])])
+    },
+  )
+}
+
 t.test('no ACL opens a topic of the target that is not selected', async (t) => {
   const sides = await startSides(t, {
     source: withAcls({ user: 'shop', allow: ['Read'], topic: '*' }),

@@ -34,6 +34,7 @@ interface MigrateFlags extends ClientFlags {
   readonly group?: readonly string[]
   readonly excludeGroup?: readonly string[]
   readonly acls: boolean
+  readonly keepAcls?: readonly string[]
   readonly schemas: boolean
   readonly replicationFactor?: number
   readonly follow?: boolean
@@ -130,6 +131,12 @@ async function targetRegistry(findRegistry: RegistryFinder): Promise<SchemaRegis
   }
 }
 
+/** The target needs ACLs of its own for the user of the migration. Only the broker knows the user of a token or certificate. */
+function ownPrincipal({ sasl, tls }: ClientOptions): string[] {
+  if (sasl === undefined) return tls ? [] : ['User:ANONYMOUS']
+  return 'username' in sasl && !sasl.username.includes('*') ? [`User:${sasl.username}`] : []
+}
+
 async function migrate(flags: MigrateFlags, sourceAccess: Access, targetAccess: Access): Promise<void> {
   const signal = interruptSignal()
   const topics = new NameSelection(flags.topic, flags.excludeTopic)
@@ -139,6 +146,7 @@ async function migrate(flags: MigrateFlags, sourceAccess: Access, targetAccess: 
   const onlyReads = flags.dryRun === true || flags.check === true
   const source = open('source', sourceAccess, from)
   const target = open('target', targetAccess, onlyReads ? to : migrationSettings(from, to, topics))
+  const kept = [...(flags.keepAcls ?? []), ...ownPrincipal(targetAccess.options)]
   const output = new MigrationOutput(flags.json === true)
   const migration = new Migration({
     source,
@@ -146,6 +154,8 @@ async function migrate(flags: MigrateFlags, sourceAccess: Access, targetAccess: 
     topics,
     groups: new NameSelection(flags.group, flags.excludeGroup),
     copiesAcls: flags.acls,
+    ...(kept.length > 0 && { keptPrincipals: new NameSelection(kept) }),
+    omitsSchemas: !flags.schemas,
     isReadOnly: flags.readOnly === true,
     replicationFactor: flags.replicationFactor,
     followIntervalMs: flags.follow === true ? (flags.interval ?? defaultIntervalMs) : undefined,

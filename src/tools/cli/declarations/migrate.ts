@@ -35,6 +35,14 @@ export function addMigrate(root: Command): void {
     .option('--group <GROUP>', 'copy only the offsets of these groups; may be repeated', collectGroups)
     .option('--exclude-group <GROUP>', 'leave out these groups; may be repeated', collectGroups)
     .option('--no-acls', 'leave out the ACLs')
+    .addOption(
+      new Option(
+        '--keep-acls <PRINCIPAL>',
+        'accept the ACLs that only the target has for this principal; * is any text; may be repeated',
+      )
+        .argParser(collectPrincipals)
+        .conflicts('acls'),
+    )
     .addOption(new Option('--no-schemas', 'leave out the schemas').conflicts(['sourceRegistry', 'registry']))
     .addOption(
       new Option('--replication-factor <N>', "of the topics that are created (default: the target's)")
@@ -72,6 +80,11 @@ export function collectTopics(text: string, previous: readonly string[] = []): s
 
 const collectGroups = (text: string, previous?: readonly string[]): string[] =>
   values.collect(values.notEmpty(text), previous)
+
+function collectPrincipals(text: string, previous?: readonly string[]): string[] {
+  if (text === '*' || /^\w+:./.test(text)) return values.collect(text, previous)
+  throw new InvalidArgumentError('It must be a principal, such as User:monitor, or *.')
+}
 
 function parseInterval(text: string): number {
   const ms = values.parseDelay(text)

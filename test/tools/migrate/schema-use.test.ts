@@ -1,0 +1,45 @@
+// @slow
+import t from 'tap'
+import { namesSchemas } from '../../../src/tools/migrate/schema-use.ts'
+import { until } from '../../support/until.ts'
+import { follow, migrate } from './fixture.ts'
+import { startSides, topic } from './records/fixture.ts'
+
+const hex = (text: string): Buffer => Buffer.from(text, 'hex')
+const valued = (...values: string[]) => values.map((value) => ({ key: null, value: hex(value), headers: [] }))
+const [framed, json, count, time] = ['000000000702', '7b7d', '0000000000000007', '0000019200000000']
+const problem = /problem: topic orders: its records name schemas/
+
+t.test('records name schemas by a prefix or a header', async (t) => {
+  const guid = { key: '__value_schema_id', value: hex(`01${'ab'.repeat(16)}`) }
+  for (const hasRegistry of [false, true]) {
+    t.ok(namesSchemas(valued(framed, framed), hasRegistry))
+    t.ok(namesSchemas([{ key: hex(framed), value: null, headers: [] }], hasRegistry))
+    t.ok(namesSchemas([...valued(json), { key: null, value: hex('02'), headers: [guid] }], hasRegistry))
+    t.notOk(namesSchemas(valued(json, count, ''), hasRegistry))
+    t.notOk(namesSchemas([], hasRegistry))
+    t.equal(namesSchemas(valued(json, framed), hasRegistry), hasRegistry)
+    t.equal(namesSchemas(valued(time), hasRegistry), hasRegistry)
+  }
+})
+
+t.test('every run reports records without their schemas, unless it is told to leave them out', async (t) => {
+  const sides = await startSides(t)
+  await sides.source.admin.createTopics([{ name: '_schemas', configs: { 'cleanup.policy': 'compact' } }])
+  const producer = sides.source.client.producer({ compression: 'none' })
+  for (let n = 0; n < 30; n++) await producer.send({ topic, partition: 0, value: 'x'.repeat(40_000) })
+  t.notMatch(await migrate(sides), 'problem')
+  await producer.send({ topic, partition: 0, value: hex(framed) })
+  await sides.source.transact('commit', ['a'])
+  t.match(await migrate(sides), problem)
+  t.match(await migrate(sides), problem, 'also one that copies nothing')
+  t.notMatch(await migrate(sides, { omitsSchemas: true }), 'problem')
+})
+
+t.test('a running copy reports the first records with schemas', async (t) => {
+  const sides = await startSides(t)
+  const { output } = follow(t, sides)
+  await sides.source.client.producer().send({ topic, value: hex(framed) })
+  await until('the problem is reported', () => output().includes('name schemas'))
+  t.match(output(), problem)
+})
