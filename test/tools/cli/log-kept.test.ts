@@ -1,13 +1,16 @@
 // @slow starts the executable many times
 /** `lograft log kept` and `log recover`, with copies of a running broker's replicas. */
-import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { appendFileSync, cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import t from 'tap'
+import { Readable } from 'node:stream'
+import t, { type Test } from 'tap'
 import { Client } from '../../../client/client.ts'
+import { Cluster, settingsOf } from '../../../client/internal.ts'
 import { clusterLogName } from '../../../src/broker/partitions/internal-topics.ts'
 import { stamp } from '../../../src/records/batch.ts'
 import { buildEndTransactionMarker } from '../../../src/records/end-transaction-marker.ts'
 import { BatchBuilder } from '../../../src/records/records.ts'
+import { NewerValues } from '../../../src/tools/cli/newer-values.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { startProcessCluster } from '../../support/process-cluster.ts'
 import { commandsFor, jsonLines, lograft } from './executable.ts'
@@ -179,4 +182,76 @@ t.test('a record whose offset a repair has given to a transaction marker is in a
   await giveUp(['credit'], 71)
   await recover('--fill-gaps')
   t.match(await valuesOf('ledger'), /nextcredit$/)
+})
+
+/** Creates a compacted topic that loses `lost`, keeps a copy with them, and continues with `later`. 'a=' is a tombstone. */
+async function divergedTopic(t: Test, topic: string, shared: string[], lost: string[], later: string[]) {
+  await run('topic', 'create', topic, '--config', 'cleanup.policy=compact')
+  const client = new Client({ bootstrap: cluster.bootstrap })
+  t.teardown(() => client.close())
+  const send = async (texts: string[]) => {
+    await using producer = client.producer()
+    for (const [key = '', value] of texts.map((text) => text.split('=')))
+      await producer.send({ topic, key, value: value || null })
+  }
+  await send(shared)
+  const name = `${String((await json('topic', 'describe', topic))[0]?.topicId)}-0`
+  const kept = join(newDirectory(t), 'damaged', `${name}.${Date.now()}`)
+  await node.stop()
+  cpSync(join(node.dataDir, 'partitions', name), kept, { recursive: true })
+  await node.start()
+  for (const [at, text] of lost.entries()) {
+    const [key = '', value = ''] = text.split('=')
+    const builder = new BatchBuilder({ codec: 'none' })
+    builder.append({ key: Buffer.from(key), value: Buffer.from(value), timestamp: Date.now() })
+    const bytes = builder.build()
+    stamp(bytes, 0, { baseOffset: shared.length + at, leaderEpoch: 1 })
+    appendFileSync(join(kept, '00000000000000000000.log'), bytes)
+  }
+  await send(later)
+  const read = async () => (await run('consume', topic, '--exit-at-end', '--format', '%k=%v ')).stdout.trim()
+  return { kept, send, read }
+}
+
+t.test('a recovery replaces no newer value of a compacted topic', async (t) => {
+  const { kept, read } = await divergedTopic(
+    t,
+    'prices',
+    ['a=1', 'b=1', 'c=1'],
+    ['a=2', 'b=2', 'c=2', 'd=2', 'c=3'],
+    ['a=9', 'b='],
+  )
+  const before = await read()
+  t.match(await json('log', 'recover', kept, '--dry-run'), [{ records: 3, superseded: 2 }])
+  t.match(await run('log', 'recover', kept, '--from-offset', '6', '--yes'), { stdout: /Appended 2 records/ })
+  t.match(await run('log', 'recover', kept, '--yes'), {
+    stdout: /Appended 0 records/,
+    stderr: /3 records whose key has a newer value/,
+  })
+  t.match(await run('log', 'recover', kept, '--from-offset', '0', '--yes'), { stdout: /Appended 0 records/ })
+  t.equal(await read(), `${before} d=2 c=3`)
+})
+
+t.test('a value that is written during a recovery stays', async (t) => {
+  const { send, read } = await divergedTopic(t, 'stock', ['a=1'], [], [])
+  const options = { bootstrap: cluster.bootstrap }
+  const connections = new Cluster(settingsOf(options))
+  t.teardown(() => connections.close())
+  await using client = new Client(options)
+  const [{ topicId = '' } = {}] = await client.admin().describeTopics(['stock'])
+  const records = ['a', 'b'].map((key, at) => ({
+    offset: 1 + at,
+    timestamp: Date.now(),
+    key: Buffer.from(key),
+    value: Buffer.from('2'),
+    headers: [],
+  }))
+  const target = { topic: 'stock', topicId, partition: 0, divergence: 1 }
+  const newer = await NewerValues.compare(connections, target, () =>
+    Readable.from([{ records, isLost: true }]),
+  )
+  t.equal(newer.superseded, 0)
+  await send(['a=9'])
+  t.equal(await newer.append(client.producer(), records), 1)
+  t.equal(await read(), 'a=1 a=9 b=2')
 })

@@ -29,6 +29,7 @@ import { topicNamesIn } from '../../recovery/topic-names.ts'
 import { type ConfirmFlags, confirm } from '../confirm.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { byteSize, count } from '../format.ts'
+import { type CopiedRecords, contentOf, NewerValues, type RecoveryTarget } from '../newer-values.ts'
 import { offlineWorld } from '../offline-world.ts'
 import { PartitionGaps } from '../partition-gaps.ts'
 import { print, printJson, printMessage, printTable } from '../terminal.ts'
@@ -193,8 +194,35 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
     (await isBeyond(summary)) || (flags.fillGaps === true && (await isInGap(summary)))
   const recovered = new RecoveredRanges(offlineWorld(copy.path).disk, copy, target.topicId)
   const survey = await surveyCopy(batchesIn(copy, flags), isMissing, recovered, logStart)
-  const { isCommitted, records, isRecovered, uncommitted, uncompared, missingFrom, corruptPlaces } = survey
+  const { isCommitted, isRecovered, uncommitted, uncompared, missingFrom, corruptPlaces } = survey
   const name = `${target.name}-${partition}`
+  async function* committedBatches(): AsyncGenerator<FoundBatch> {
+    for await (const found of batchesIn(copy, flags))
+      if (found !== 'corrupt' && !found.summary.isControl && isCommitted(found.summary)) yield found
+  }
+  async function* copiedRecords(): AsyncGenerator<CopiedRecords> {
+    for await (const { summary, buffer, at } of committedBatches()) {
+      const isLost = !recovered.has(summary) && (await isMissing(summary))
+      yield { records: recordsOf(buffer, at, expandedBytesMax), isLost }
+    }
+  }
+  const findTarget = async (): Promise<RecoveryTarget> => {
+    const place = { topic: target.name, topicId: target.topicId, partition }
+    if (target !== own) return { ...place, divergence: null }
+    for await (const found of batchesIn(copy, flags))
+      if (found !== 'corrupt' && (await isBeyond(found.summary)))
+        return { ...place, divergence: found.summary.baseOffset }
+    return { ...place, divergence: Infinity }
+  }
+  const tombstoneMs = survey.records > 0 ? await tombstoneLifeOf(client, target.name) : null
+  const newer =
+    tombstoneMs === null ? null : await NewerValues.compare(cluster, await findTarget(), copiedRecords)
+  let records = survey.records - (newer?.superseded ?? 0)
+  if (newer !== null && newer.absentKeys > 0 && Date.now() - copy.keptAtMs > (tombstoneMs ?? 0))
+    printMessage(
+      `The copy is older than delete.retention.ms, and ${name} lacks ${count(newer.absentKeys, 'key')} of it. ` +
+        'Any that has been deleted since comes back.',
+    )
   if (isRecovered)
     printMessage(
       'Leaving out the records that an earlier run has appended. When you no longer need the copy, ' +
@@ -222,41 +250,63 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
   if (records > 0 && flags.dryRun !== true) {
     await confirm(`${count(records, 'record')} will be appended to ${name}, at new offsets.`, flags)
     const producer = client.producer({ createTopics: false, compression: 'gzip', ...largeRecords })
-    for await (const found of batchesIn(copy, flags)) {
-      if (found === 'corrupt') continue
-      const { summary, buffer, at } = found
-      if (summary.isControl || !isCommitted(summary) || recovered.has(summary)) continue
+    records = 0
+    for await (const { summary, buffer, at } of committedBatches()) {
+      if (recovered.has(summary)) continue
       if (!(await isMissing(summary))) {
         recovered.endRange()
         continue
       }
-      const lost = recordsOf(buffer, at, expandedBytesMax).map(({ key, value, headers, timestamp }) => ({
-        topic: target.name,
-        partition,
-        key,
-        value,
-        headers,
-        ...(timestamp >= 0 && { timestamp }),
-      }))
-      await recovered.add(summary, () => Promise.all(lost.map((record) => producer.send(record))))
+      const lost = recordsOf(buffer, at, expandedBytesMax)
+      const sendAll = async (): Promise<number> =>
+        (
+          await Promise.all(
+            lost.map((one) => producer.send({ topic: target.name, partition, ...contentOf(one) })),
+          )
+        ).length
+      await recovered.add(summary, async () => {
+        records += await (newer?.append(producer, lost) ?? sendAll())
+      })
     }
   }
+  const superseded = survey.records - records
+  if (superseded > 0)
+    printMessage(
+      `Leaving out ${count(superseded, 'record')} whose key has a newer value in ${name}, or may have. ` +
+        'To read them, append the copy to a new topic with --topic.',
+    )
   if (flags.json === true)
-    await printJson({ topic: target.name, partition, records, uncommitted, uncompared })
+    await printJson({
+      topic: target.name,
+      partition,
+      records,
+      uncommitted,
+      uncompared,
+      ...(superseded > 0 && { superseded }),
+    })
   else
     await print(
       `${flags.dryRun === true ? 'Would append' : 'Appended'} ${count(records, 'record')} to ${name}.`,
     )
 }
 
-/** A failure is only a warning, because the rest of a recovery needs no right to read the partition. */
+/** Returns `delete.retention.ms` of a compacted topic, and null for any other. */
+async function tombstoneLifeOf(client: Client, name: string): Promise<number | null> {
+  const configs = await client
+    .admin()
+    .describeConfigs({ type: 'topic', name }, ['cleanup.policy', 'delete.retention.ms'])
+  const configOf = (config: string): string => configs.find((one) => one.name === config)?.value ?? ''
+  return configOf('cleanup.policy').includes('compact') ? Number(configOf('delete.retention.ms')) : null
+}
+
+/** A failure is only a warning, because a recovery without compaction needs no right to read the partition. */
 async function reportGaps(survey: Promise<{ readonly records: number }>): Promise<void> {
   try {
     const { records } = await survey
     if (records === 0) return
     printMessage(
       `Leaving out ${count(records, 'record')} at offsets where the partition has a gap. If a repair or a recovery has ` +
-        'given them up, pass --fill-gaps. If compaction has removed them, they would replace newer values.',
+        'given them up, pass --fill-gaps. Compaction leaves such gaps too.',
     )
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error

@@ -45,7 +45,8 @@ function addKeptCopies(log: Command): void {
       'after',
       `
 The cluster must be running. Records keep their keys, headers and timestamps, and get new offsets.
-Those of aborted or open transactions are left out.
+Those of aborted or open transactions are left out, and in a compacted topic so are those whose key
+has a newer value.
 
 The command notes its progress in the copy, so a second run appends only what the first has not.
 It does not know about other copies of the partition: use only the longest.`,

@@ -1,0 +1,203 @@
+/**
+ * Decides which records of a kept copy may be appended to a compacted partition. At its new offset a record replaces
+ * the latest value of its key, so it is admitted only if that value is known to be older, or if there is none.
+ */
+import { createHash } from 'node:crypto'
+import { OffsetConflict, type Producer, type ProducerRecord } from '../../../client/client.ts'
+import {
+  AbortedTransactions,
+  Admin,
+  type Cluster,
+  fetchPartition,
+  nothingFetched,
+} from '../../../client/internal.ts'
+import { recordsOf } from '../../log/recovery/dump.ts'
+import * as batch from '../../records/batch.ts'
+import type { RecordView } from '../../records/record.ts'
+import { batchPositions } from '../../records/scan.ts'
+import { expandedBytesMax } from './commands/log.ts'
+import { CommandError } from './errors.ts'
+
+export interface RecoveryTarget {
+  readonly topic: string
+  readonly topicId: string
+  readonly partition: number
+  /** The offset from which the copy and the partition differ; null if their offsets are unrelated. */
+  readonly divergence: number | null
+}
+
+/** The committed records of one batch of the copy, and whether the partition lacks them. */
+export interface CopiedRecords {
+  readonly records: readonly RecordView[]
+  readonly isLost: boolean
+}
+
+interface KeyState {
+  /** The partition's latest record with the key. */
+  latest: { readonly offset: number; readonly timestamp: number; readonly digest: string } | null
+  /** The offset of that record in the copy, if it has it. An earlier run may have appended it from there. */
+  copyOffset: number | null
+  /** The copy's records with the key are admitted from this offset on. */
+  admittedFrom: number
+}
+
+const fetchBytesMax = 4_194_304
+/** About 250 MB of memory. */
+const keysMax = 1_000_000
+const attemptsMax = 200
+const conflictPauseMs = 10
+
+const hashOf = (...parts: readonly (Buffer | string)[]): string =>
+  parts
+    .reduce((hash, part) => hash.update(part), createHash('sha256'))
+    .digest()
+    .toString('latin1', 0, 16)
+const digestOf = ({ timestamp, value }: RecordView): string =>
+  hashOf(`${timestamp}${value === null ? '-' : '='}`, value ?? '')
+
+export class NewerValues {
+  /** The lost records that are not admitted. */
+  superseded = 0
+  readonly #cluster: Cluster
+  readonly #target: RecoveryTarget
+  /** The keys of the lost records, by their hashes. */
+  readonly #keys = new Map<string, KeyState>()
+  /** The offset up to which the partition has been read. */
+  #position = 0
+
+  /** @param copy is read three times @throws CommandError, KafkaError */
+  static async compare(
+    cluster: Cluster,
+    target: RecoveryTarget,
+    copy: () => AsyncIterable<CopiedRecords>,
+  ): Promise<NewerValues> {
+    const values = new NewerValues(cluster, target)
+    for await (const { records, isLost } of copy())
+      if (isLost) for (const record of records) values.#track(record)
+    await values.#readToEnd()
+    for await (const { records } of copy()) for (const record of records) values.#match(record)
+    for await (const { records, isLost } of copy())
+      if (isLost) for (const record of records) values.#decide(record)
+    return values
+  }
+
+  private constructor(cluster: Cluster, target: RecoveryTarget) {
+    this.#cluster = cluster
+    this.#target = target
+  }
+
+  /** The number of lost keys of which the partition has no record, not even a tombstone. */
+  get absentKeys(): number {
+    return [...this.#keys.values()].filter(({ latest }) => latest === null).length
+  }
+
+  /**
+   * Appends the admitted records, unless their keys have been written since they were compared.
+   * @returns how many it has appended @throws CommandError, KafkaError
+   */
+  async append(producer: Producer, records: readonly RecordView[]): Promise<number> {
+    const { topic, topicId, partition } = this.#target
+    for (let attempt = 1; attempt <= attemptsMax; attempt++) {
+      const admitted = records.filter((record) => record.offset >= (this.#stateOf(record)?.admittedFrom ?? 0))
+      if (admitted.length === 0) return 0
+      try {
+        await producer.append({
+          topic,
+          topicId,
+          partition,
+          expectedOffset: this.#position,
+          records: admitted.map(contentOf),
+        })
+        this.#position += admitted.length
+        return admitted.length
+      } catch (error) {
+        if (!(error instanceof OffsetConflict)) throw error
+        await this.#cluster.scope.sleep(conflictPauseMs)
+        await this.#readToEnd()
+      }
+    }
+    throw new CommandError(
+      `${topic}-${partition} is written too often or has an open transaction, so a newer value could be replaced: ` +
+        'pause its producers, and run the command again to continue',
+    )
+  }
+
+  #stateOf({ key }: RecordView): KeyState | undefined {
+    return key === null ? undefined : this.#keys.get(hashOf(key))
+  }
+
+  #track({ key }: RecordView): void {
+    if (key !== null) this.#keys.set(hashOf(key), { latest: null, copyOffset: null, admittedFrom: Infinity })
+    if (this.#keys.size <= keysMax) return
+    throw new CommandError(
+      `the copy has more than ${keysMax} lost keys to compare: append them to a topic without compaction, with --topic`,
+    )
+  }
+
+  #match(record: RecordView): void {
+    const state = this.#stateOf(record)
+    if (state?.latest?.digest === digestOf(record)) state.copyOffset = record.offset
+  }
+
+  #decide(record: RecordView): void {
+    const state = this.#stateOf(record)
+    if (state === undefined || record.offset >= state.admittedFrom) return
+    if (this.#isNewer(record, state)) state.admittedFrom = record.offset
+    else this.superseded++
+  }
+
+  #isNewer({ offset, timestamp }: RecordView, { latest, copyOffset }: KeyState): boolean {
+    const { divergence } = this.#target
+    if (latest === null) return true
+    if (copyOffset !== null) return copyOffset < offset
+    if (divergence === null) return latest.timestamp < timestamp
+    // Offsets alone prove nothing, because the copy may begin after the true divergence.
+    return latest.offset < Math.min(offset, divergence) && latest.timestamp <= timestamp
+  }
+
+  /** Reads up to the end that the partition has now. Whatever it finds for a key stops that key's admission. */
+  async #readToEnd(): Promise<void> {
+    const { topic, partition } = this.#target
+    const what = `partition ${topic}-${partition}`
+    for (let end = Infinity; this.#position < end; )
+      end = Math.min(end, await this.#cluster.retry(what, () => this.#fetch(what)))
+  }
+
+  /** Returns the last stable offset. */
+  async #fetch(what: string): Promise<number> {
+    const { topic, topicId, partition } = this.#target
+    const request = { topic, topicId, partition, offset: this.#position, bytesMax: fetchBytesMax }
+    const fetched = await fetchPartition(this.#cluster, { ...request, isolation: 'read_committed' })
+    if (fetched.outcome === 'atEnd') return this.#position
+    if (fetched.outcome === 'outOfRange') {
+      const [first] = await new Admin(this.#cluster).listOffsets([{ topic, partition, at: 'beginning' }])
+      if (first === undefined || first.offset <= this.#position)
+        throw nothingFetched(what, { outcome: 'atEnd' })
+      this.#position = first.offset
+      return Infinity
+    }
+    if (fetched.outcome !== 'batches') throw nothingFetched(what, fetched)
+    const { bytes } = fetched
+    const aborted = new AbortedTransactions(fetched.aborted)
+    for (const at of batchPositions(bytes)) {
+      if (aborted.includes(bytes, at) || batch.isControl(bytes, at)) continue
+      for (const record of recordsOf(bytes, at, expandedBytesMax)) {
+        const state = this.#stateOf(record)
+        if (state === undefined) continue
+        state.latest = { offset: record.offset, timestamp: record.timestamp, digest: digestOf(record) }
+        state.admittedFrom = Infinity
+      }
+    }
+    this.#position = fetched.nextOffset
+    return fetched.lastStableOffset
+  }
+}
+
+export function contentOf({
+  key,
+  value,
+  headers,
+  timestamp,
+}: RecordView): Omit<ProducerRecord, 'topic' | 'partition'> {
+  return { key, value, headers, ...(timestamp >= 0 && { timestamp }) }
+}
