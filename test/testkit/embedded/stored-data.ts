@@ -1,13 +1,17 @@
 /** Opens and reads the data that releases have written to test/fixtures. */
 import { fileURLToPath } from 'node:url'
 import { Client } from '../../../client/client.ts'
-import { type BrokerEvent, startCluster } from '../../../src/testkit/embedded/embedded.ts'
+import {
+  type BrokerEvent,
+  type ClusterOptions,
+  startCluster,
+} from '../../../src/testkit/embedded/embedded.ts'
 
 export const fixtures = fileURLToPath(new URL('../../../../test/fixtures/', import.meta.url))
 
-export async function start(dataDir: string, nodes: number) {
+export async function start(dataDir: string, nodes: number, more: ClusterOptions['settings'] = {}) {
   // Turn retention off, because the fixture's timestamps get older and nothing in it may expire.
-  const settings = { 'offsets.retention.minutes': 2 ** 31 - 1, 'log.retention.ms': -1 }
+  const settings = { 'offsets.retention.minutes': 2 ** 31 - 1, 'log.retention.ms': -1, ...more }
   const errors: BrokerEvent[] = []
   const onEvent = (event: BrokerEvent) => event.level === 'error' && errors.push(event)
   const cluster = await startCluster({ nodes, dataDir, settings, onEvent })
