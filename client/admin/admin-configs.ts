@@ -1,11 +1,17 @@
 /** Configs of topics, brokers and groups. */
-import { ineffectiveLimits, limitConfigs } from '../../src/base/cleanup-policy.ts'
+import {
+  ineffectiveLimits,
+  isLimit,
+  isRetentionLimit,
+  limitConfigs,
+  refusalOfLimits,
+} from '../../src/base/cleanup-policy.ts'
 import { errorName } from '../../src/base/error-codes.ts'
 import { unitOf, wholeAmount } from '../../src/base/units.ts'
 import { DescribeConfigs } from '../../src/protocol/apis/describe-configs.ts'
 import { IncrementalAlterConfigs } from '../../src/protocol/apis/incremental-alter-configs.ts'
 import { describeValue } from '../base/describe-value.ts'
-import { expectNoError, InvalidArgument } from '../base/errors.ts'
+import { asKafkaError, expectNoError, InvalidArgument } from '../base/errors.ts'
 import { checkOptions } from '../base/options.ts'
 import type { Cluster, RequestTarget } from '../connection/cluster.ts'
 import { itemResult, retryFailedItems } from './item-results.ts'
@@ -55,10 +61,11 @@ export async function describeConfigs(
   cluster: Cluster,
   resource: ConfigResource,
   names: readonly string[] | null,
+  target = targetOf(resource),
 ): Promise<ConfigEntry[]> {
   let entries: ConfigEntry[] = []
   await retryFailedItems(cluster, `settings of ${labelOf(resource)}`, [resource], async () => {
-    const response = await cluster.request(targetOf(resource), DescribeConfigs, {
+    const response = await cluster.request(target, DescribeConfigs, {
       resources: [
         {
           resourceType: resourceTypes[resource.type],
@@ -188,6 +195,8 @@ export async function alterConfigs(
   })
 }
 
+type OwnConfigs = { readonly [name: string]: string }
+
 /** The configs that are set on the topic itself. */
 export function ownConfigsOf(entries: readonly ConfigEntry[]): { [name: string]: string } {
   return Object.fromEntries(
@@ -204,22 +213,46 @@ export function warnOfLimits(
   for (const warning of ineffectiveLimits(own)) cluster.delays.warn({ topic }, `topic ${topic}: ${warning}`)
 }
 
-/** Like `alterConfigs`, and then warns if a change of a topic's retention leaves a limit without effect. */
-export async function alterConfigsAndWarn(
+/** @throws InvalidArgument for a new limit on a topic with plain cleanup.policy=snapshot */
+export function checkLimits(topic: string, before: OwnConfigs, after: OwnConfigs): void {
+  const refusal = refusalOfLimits(before, after)
+  if (refusal !== null) throw new InvalidArgument(`topic ${topic}: ${refusal}`)
+}
+
+/** Like `alterConfigs`, but applies `checkLimits`, and warns if the change leaves any other limit without effect. */
+export async function alterConfigsChecked(
   cluster: Cluster,
   resource: ConfigResource,
   changes: { readonly [name: string]: ConfigValue | null },
   options: { validateOnly?: boolean },
 ): Promise<void> {
-  await alterConfigs(cluster, resource, changes, options)
   const changed = Object.entries(plainConfigs(changes)).filter(([name]) => limitConfigs.includes(name))
-  if (resource.type !== 'topic' || options.validateOnly === true || changed.length === 0) return
-  const entries = await cluster.bestEffort((brief) => describeConfigs(brief, resource, limitConfigs))
-  if (entries === null) return
-  // The broker that has responded may not have seen the change yet.
-  const own = new Map([...Object.entries(ownConfigsOf(entries)), ...changed])
-  const set = [...own].flatMap(([name, value]) => (value === null ? [] : [[name, value] as const]))
-  warnOfLimits(cluster, resource.name, Object.fromEntries(set))
+  const before =
+    changed.length > 0 && resource?.type === 'topic' ? await limitsOf(cluster, resource, changed) : null
+  const own = new Map([...Object.entries(before ?? {}), ...changed])
+  const after = Object.fromEntries(
+    [...own].flatMap(([name, value]) => (value === null ? [] : [[name, value] as const])),
+  )
+  if (before !== null) checkLimits(resource.name, before, after)
+  await alterConfigs(cluster, resource, changes, options)
+  if (before !== null && options.validateOnly !== true) warnOfLimits(cluster, resource.name, after)
+}
+
+/** Returns null if the user may not read them, or if they are unavailable and only a warning depends on them. */
+async function limitsOf(
+  cluster: Cluster,
+  topic: ConfigResource,
+  changed: readonly (readonly [string, string | null])[],
+): Promise<OwnConfigs | null> {
+  // Any other broker may not have seen the last change of the policy yet.
+  const read = async (from: Cluster) =>
+    ownConfigsOf(await describeConfigs(from, topic, limitConfigs, 'controller'))
+  if (!changed.some(([name, value]) => isRetentionLimit(name) && isLimit(value ?? undefined)))
+    return await cluster.bestEffort(read)
+  return await read(cluster).catch((error: unknown) => {
+    if (asKafkaError(error).code === 'TOPIC_AUTHORIZATION_FAILED') return null
+    throw error
+  })
 }
 
 /** Returns a positive number from the configs; null if the brokers lack that config, or do not tell it. */

@@ -1,4 +1,6 @@
 /** Topics, their partitions and their records. */
+
+import { refusalOfLimits } from '../../src/base/cleanup-policy.ts'
 import { CreatePartitions } from '../../src/protocol/apis/create-partitions.ts'
 import { CreateTopics } from '../../src/protocol/apis/create-topics.ts'
 import { DeleteRecords } from '../../src/protocol/apis/delete-records.ts'
@@ -15,7 +17,13 @@ import {
 } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { TopicMetadata } from '../connection/metadata.ts'
-import { describeConfigs, plainConfigs, type WithConfigValues, warnOfLimits } from './admin-configs.ts'
+import {
+  checkLimits,
+  describeConfigs,
+  plainConfigs,
+  type WithConfigValues,
+  warnOfLimits,
+} from './admin-configs.ts'
 import { type ItemResult, itemResult, retryFailedItems } from './item-results.ts'
 import { requestFromLeaders } from './leader-requests.ts'
 import { checkChangeOptions, checkReadOptions } from './lenient-options.ts'
@@ -37,17 +45,35 @@ export interface CreatedTopic {
   readonly replicationFactor: number
 }
 
+/** Like `createTopics`, but applies `checkLimits` to the topics that do not exist yet. */
+export async function createTopicsChecked(
+  cluster: Cluster,
+  wanted: readonly WithConfigValues<NewTopic, 'configs'>[],
+  options: { validateOnly?: boolean; ifNotExists?: boolean },
+): Promise<CreatedTopic[]> {
+  for (const { name, configs = {} } of checkedTopics(wanted)) {
+    if (refusalOfLimits({}, configs) === null) continue
+    const { topics } = await cluster.retry(`topic ${name}`, () => cluster.metadata.fetch([name], false))
+    if (!topics.has(name)) checkLimits(name, {}, configs)
+  }
+  return await createTopics(cluster, wanted, options)
+}
+
+function checkedTopics(wanted: readonly WithConfigValues<NewTopic, 'configs'>[]): NewTopic[] {
+  checkList('createTopics', wanted)
+  return wanted.map((topic) => {
+    checkOptions('createTopics', topic, ['name', 'partitions', 'replicationFactor', 'configs'])
+    const { name, partitions, replicationFactor, configs } = topic
+    return { name, partitions, replicationFactor, configs: plainConfigs(configs ?? {}) }
+  })
+}
+
 export async function createTopics(
   cluster: Cluster,
   wanted: readonly WithConfigValues<NewTopic, 'configs'>[],
   options: { validateOnly?: boolean; ifNotExists?: boolean },
 ): Promise<CreatedTopic[]> {
-  checkList('createTopics', wanted)
-  const topics = wanted.map((topic): NewTopic => {
-    checkOptions('createTopics', topic, ['name', 'partitions', 'replicationFactor', 'configs'])
-    const { name, partitions, replicationFactor, configs } = topic
-    return { name, partitions, replicationFactor, configs: plainConfigs(configs ?? {}) }
-  })
+  const topics = checkedTopics(wanted)
   checkOptions('createTopics', options, ['validateOnly', 'ifNotExists'])
   const timeoutMs = cluster.settings.requestTimeoutMs
   const created = new Map<string, CreatedTopic>()

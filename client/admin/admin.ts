@@ -21,7 +21,7 @@ import type { SnapshotName } from '../snapshots/series.ts'
 import * as acls from './admin-acls.ts'
 import { type BalancerDescription, describeBalancer, setDraining } from './admin-balancer.ts'
 import {
-  alterConfigsAndWarn,
+  alterConfigsChecked,
   type ConfigEntry,
   type ConfigResource,
   type ConfigValue,
@@ -113,7 +113,7 @@ export class Admin {
     list: readonly WithConfigValues<topics.NewTopic, 'configs'>[],
     options: { validateOnly?: boolean; ifNotExists?: boolean } = {},
   ): Promise<topics.CreatedTopic[]> {
-    return this.#run('createTopics', (cluster) => topics.createTopics(cluster, list, options))
+    return this.#run('createTopics', (cluster) => topics.createTopicsChecked(cluster, list, options))
   }
 
   /**
@@ -307,15 +307,15 @@ export class Admin {
 
   /**
    * Changes the given configs of a topic, broker or group, such as `{ type: 'topic', name }`, and leaves all others
-   * alone. null restores the default. Unlike Kafka's tools, it can end a queue or retention by snapshots. A limit
-   * that has no effect under the topic's `cleanup.policy` is logged as a warning.
+   * alone. null restores the default. Unlike Kafka's tools, it can end a queue or retention by snapshots. A new limit
+   * on a topic with plain `cleanup.policy=snapshot` is refused, and any other limit without effect is logged as a warning.
    */
   alterConfigs(
     resource: ConfigResource,
     changes: { readonly [name: string]: ConfigValue | null },
     options: { validateOnly?: boolean } = {},
   ): Promise<void> {
-    return this.#run('alterConfigs', (cluster) => alterConfigsAndWarn(cluster, resource, changes, options))
+    return this.#run('alterConfigs', (cluster) => alterConfigsChecked(cluster, resource, changes, options))
   }
 
   /**

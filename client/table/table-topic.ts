@@ -3,7 +3,7 @@
 import { stateConditionLevel } from '../../src/protocol/apis/conditional-produce.ts'
 import { describeConfigs, plainConfigs } from '../admin/admin-configs.ts'
 import { describeFeatures, findFeatureLevel } from '../admin/admin-features.ts'
-import { createTopics } from '../admin/admin-topics.ts'
+import { createTopicsChecked } from '../admin/admin-topics.ts'
 import { asKafkaError } from '../base/errors.ts'
 import type { Isolation, PartitionOffset } from '../base/offsets.ts'
 import { type Cluster, isMissingTopic } from '../connection/cluster.ts'
@@ -149,7 +149,7 @@ async function create(cluster: Cluster, settings: TableSettings): Promise<void> 
   }
   const hazard = hazardOf(settings, configs)
   if (hazard !== null) throw hazard
-  await createTopics(cluster, [{ name, partitions, replicationFactor, configs }], {}).catch(
+  await createTopicsChecked(cluster, [{ name, partitions, replicationFactor, configs }], {}).catch(
     (error: unknown) => {
       if (asKafkaError(error).code !== 'TOPIC_ALREADY_EXISTS') throw error
     },

@@ -25,11 +25,29 @@ const undoConfig = 'lograft.snapshot.undo.ms'
 /** The configs that `ineffectiveLimits` reads. */
 export const limitConfigs: readonly string[] = ['cleanup.policy', ...retentionLimits, undoConfig]
 
+type OwnConfigs = { readonly [name: string]: string | undefined }
+
+/**
+ * Returns why lograft's own interfaces refuse a change, or null. The brokers accept it, because migrations, restores and
+ * Kafka's tools write back the limits that a topic has.
+ * @param before the configs that are set on the topic itself, as are those of `after`
+ */
+export function refusalOfLimits(before: OwnConfigs, after: OwnConfigs): string | null {
+  const policy = after['cleanup.policy']
+  if (!hasSnapshotPolicy(policy) || isLimitedSnapshotPolicy(policy)) return null
+  const name = retentionLimits.find(
+    (one) => isLimit(after[one]) && Number(after[one]) !== Number(before[one]),
+  )
+  return name === undefined
+    ? null
+    : (ineffectiveLimits({ 'cleanup.policy': policy, [name]: after[name] })[0] ?? null)
+}
+
 /**
  * Returns a warning for each limit that does not do what it says.
  * @param own the configs that are set on the topic itself
  */
-export function ineffectiveLimits(own: { readonly [name: string]: string | undefined }): string[] {
+export function ineffectiveLimits(own: OwnConfigs): string[] {
   const policy = own['cleanup.policy']
   const show = (name: string): string => `${name}=${own[name]}`
   const limits = retentionLimits.filter((name) => isLimit(own[name]))

@@ -1,4 +1,5 @@
 /** Creates the topics that a cluster starts with. */
+import { refusalOfLimits } from '../../base/cleanup-policy.ts'
 import { Refused } from '../../base/errors.ts'
 import { defaultFactor } from '../../broker/controller/new-topic.ts'
 import type { LocalBroker } from '../../broker/local-broker.ts'
@@ -32,12 +33,15 @@ export async function createMissingTopic(
 ): Promise<boolean> {
   const texts = Object.fromEntries(Object.entries(configs).map(([key, value]) => [key, String(value)]))
   try {
+    const plain = plainValues(texts)
+    const refusal = broker.image.topics.byName(name) === undefined ? refusalOfLimits({}, plain) : null
+    if (refusal !== null) throw new Refused('INVALID_CONFIG', refusal)
     await broker.controller.createTopic({
       name,
       partitions: partitions ?? broker.settings.get('num.partitions'),
       ...(replicationFactor === undefined ? defaultFactor(broker) : { replicationFactor }),
       assignment: null,
-      configs: new Map(Object.entries(plainValues(texts))),
+      configs: new Map(Object.entries(plain)),
       validateOnly: false,
     })
     return true

@@ -1,6 +1,8 @@
 /** Finds the topics to create in the target cluster, and the partition counts and configs to change there. */
 import type { TopicMetadata, TopicPartition } from '../../../client/client.ts'
 import { partitionsOf, refused } from '../../../client/internal.ts'
+import { alterConfigs } from '../../../client/admin/admin-configs.ts'
+import { createTopics } from '../../../client/admin/admin-topics.ts'
 import { CreateTopics } from '../../protocol/apis/create-topics.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
 import { isSnapshotsTopic, topicOfSnapshots } from '../../protocol/snapshot-format.ts'
@@ -239,8 +241,8 @@ function creation(
   const partitions = pair.source.partitions.length
   const parts = [counted(partitions, 'partition'), `replication factor ${expectedFactor}`, ...textOf(configs)]
   return changeTo(pair, `create with ${parts.join(', ')}`, () =>
-    target.call(createRight, (admin) =>
-      admin.createTopics([{ name: pair.name, partitions, replicationFactor, configs }]),
+    target.callCluster(createRight, (cluster) =>
+      createTopics(cluster, [{ name: pair.name, partitions, replicationFactor, configs }], {}),
     ),
   )
 }
@@ -270,8 +272,8 @@ async function alterations(
   return [
     changeTo(pair, summary, async () => {
       if (hasConfigs)
-        await target.call('AlterConfigs on the topic', (admin) =>
-          admin.alterConfigs({ type: 'topic', name }, configs),
+        await target.callCluster('AlterConfigs on the topic', (cluster) =>
+          alterConfigs(cluster, { type: 'topic', name }, configs, {}),
         )
       if (added > 0)
         await target.call('Alter on the topic', (admin) =>

@@ -2,6 +2,7 @@
 /** Time and snapshots combine: a minimum by the undo period, and a maximum by cleanup.policy=snapshot,delete. */
 import t, { type Test } from 'tap'
 import { forecastOf } from '../../../client/internal.ts'
+import { startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { type Stage, simulated } from '../../client/simulated.ts'
 import { append, carts, load, logStart, snapshot } from '../../client/snapshots/carts.ts'
 
@@ -60,12 +61,36 @@ test(
   },
 )
 
+test('a new limit on a plain snapshot topic is refused', snapshot, async (t, { client }) => {
+  const admin = client.admin()
+  const refusal = { code: 'INVALID_ARGUMENT', message: /retention.\w+=\d+ has no effect .*=snapshot,delete/ }
+  const capped = { ...snapshot, 'retention.ms': '1d' }
+  await t.rejects(admin.alterConfigs(resource, { 'retention.ms': '1d' }), refusal)
+  await t.rejects(admin.alterConfigs(resource, { 'retention.bytes': 0 }, { validateOnly: true }), refusal)
+  await t.rejects(admin.createTopics([{ name: 'other' }, { name: 'new', configs: capped }]), refusal)
+  const table = {
+    initial: () => 0,
+    evolve: (sum: number) => sum,
+    snapshot: { every: 1 },
+    configs: { 'retention.ms': '1d' },
+  }
+  await t.rejects(client.table('sums', table), refusal)
+  t.notMatch((await admin.listTopics()).map(({ name }) => name).join(), /other|new|sums/)
+
+  await admin.alterConfigs(resource, { ...limited, 'retention.ms': '1d' })
+  await t.rejects(admin.alterConfigs(resource, { ...snapshot, 'retention.ms': '2d' }), refusal)
+  await t.resolves(admin.alterConfigs(resource, capped), 'an unchanged value is exempt')
+  await t.resolves(admin.createTopics([{ name: resource.name, configs: capped }], { ifNotExists: true }))
+  await t.resolves(admin.alterConfigs(resource, { 'retention.ms': -1, 'retention.bytes': null }))
+})
+
 test(
   'a limit without effect deletes nothing, and causes a warning',
   snapshot,
   async (t, { client, sleep, logged }) => {
     const admin = client.admin()
-    await admin.alterConfigs(resource, { 'retention.ms': '1s', 'retention.bytes': -1 })
+    await admin.alterConfigs(resource, { ...limited, 'retention.ms': '1s', 'retention.bytes': -1 })
+    await admin.alterConfigs(resource, snapshot)
     await sleep('10s')
     t.equal(await logStart(client), 0)
     await admin.alterConfigs(resource, { ...limited, 'retention.ms': '1d', [undo]: '2d' })
@@ -84,3 +109,11 @@ test(
     ])
   },
 )
+
+t.test('the test kit refuses a limit on a plain snapshot topic', async (t) => {
+  const topics = [{ name: 'carts', configs: { ...snapshot, 'retention.ms': '1d' } }]
+  await t.rejects(
+    startCluster({ topics }),
+    /topic 'carts' cannot be created: retention.ms=86400000 has no effect/,
+  )
+})

@@ -327,3 +327,18 @@ t.test('a topic that only the target has gets a note', async (t) => {
   await sides.target.admin.createTopics([{ name: 'future', partitions: 1 }])
   t.equal(await migrate(sides), 'note: topic future: only the target has it, and keeps it')
 })
+
+t.test('a limit without effect on a snapshot topic is copied', async (t) => {
+  const sides = await startSides(t)
+  const ledger = { type: 'topic', name: 'ledger' } as const
+  await sides.source.admin.createTopics([{ name: ledger.name }])
+  for (const value of ['1000000', '2000000']) {
+    await sides.source.admin.alterConfigs(ledger, {
+      'cleanup.policy': 'snapshot,delete',
+      'retention.bytes': value,
+    })
+    await sides.source.admin.alterConfigs(ledger, { 'cleanup.policy': 'snapshot' })
+    t.notMatch(await migrate(sides), 'problem')
+    t.match(await sides.target.admin.describeConfigs(ledger, ['retention.bytes']), [{ value }])
+  }
+})

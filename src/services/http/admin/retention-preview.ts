@@ -16,6 +16,7 @@ import {
   hasSnapshotPolicy,
   ineffectiveLimits,
   isLimitedSnapshotPolicy,
+  refusalOfLimits,
   retentionLimits,
 } from '../../../base/cleanup-policy.ts'
 import { type AgedSnapshot, logStartOfSeries } from '../../../broker/snapshots/snapshot-log-start.ts'
@@ -34,6 +35,8 @@ export interface AssumedConfigs {
   readonly proposed: TopicConfigs
   /** The proposed limits that have no effect. */
   readonly warnings: readonly string[]
+  /** Why the client would refuse the change. */
+  readonly refusal: string | null
 }
 
 /** Returns the configs of a topic before and after the `assumed` changes. */
@@ -45,7 +48,9 @@ export function assumeConfigs(entries: readonly ConfigEntry[], assumed: TopicCon
     if (isLimitedSnapshotPolicy(own['cleanup.policy'])) proposed.set(name, '-1')
     else if (isLimitedSnapshotPolicy(present['cleanup.policy'])) proposed.delete(name)
   }
-  return { present, proposed: Object.fromEntries(proposed), warnings: ineffectiveLimits(own) }
+  const refusal = refusalOfLimits(ownConfigsOf(entries), own)
+  const warnings = ineffectiveLimits(own).filter((warning) => warning !== refusal)
+  return { present, proposed: Object.fromEntries(proposed), warnings, refusal }
 }
 
 export const pinnedGroups = (configs: TopicConfigs): string[] =>

@@ -50,7 +50,8 @@ export function retentionRoutes(
   })
 
   serve(app, retentionApi['GET /api/topics/:topic/timeline'], access, async (request) => {
-    const { topic, present, configs, warnings, partitions, described } = await describeRetention(request)
+    const { topic, present, configs, warnings, refusal, partitions, described } =
+      await describeRetention(request)
     const timeMs = Math.round(clock.now())
     const [snapshots, groups] = await Promise.all([
       snapshotsOf(brokerClient, topic.name, described),
@@ -64,7 +65,7 @@ export function retentionRoutes(
       delayedJobs.push({ groupId, jobs: await delayedJobsOf(brokerClient, groupId, topic.name) })
     return {
       timeMs,
-      refusal: settingsRefusalOf(described),
+      refusal: settingsRefusalOf(described) ?? refusal,
       ...(warnings.length > 0 && { warnings: [...warnings] }),
       delayedJobs: delayedJobs.filter(({ jobs }) => jobs > 0),
       partitions: described.map((retention) => {
@@ -109,8 +110,8 @@ async function describeRetention(request: RetentionRequest) {
     admin.describeRetention(led, { settings: assumed }),
   )
   const entries = await readerOf(request).describeConfigs({ type: 'topic', name: topic.name })
-  const { present, proposed, warnings } = assumeConfigs(entries, assumed)
-  return { topic, present, configs: proposed, warnings, partitions, described }
+  const { present, proposed, warnings, refusal } = assumeConfigs(entries, assumed)
+  return { topic, present, configs: proposed, warnings, refusal, partitions, described }
 }
 
 function assumedConfigs(set: readonly string[]): TopicConfigs {

@@ -45,7 +45,7 @@ export function runTopicRetention(name: string, flags: RetentionFlags): Promise<
     const assumed = flags.set ?? {}
     const described = await admin.describeRetention(partitions, { settings: assumed })
     const entries = await admin.describeConfigs({ type: 'topic', name })
-    const { present, proposed, warnings: ineffective } = assumeConfigs(entries, assumed)
+    const { present, proposed, warnings: ineffective, refusal } = assumeConfigs(entries, assumed)
     const snapshots = hasSnapshotPolicy(proposed['cleanup.policy'])
       ? await readableSnapshots(client, name, described)
       : []
@@ -56,6 +56,7 @@ export function runTopicRetention(name: string, flags: RetentionFlags): Promise<
     for (const warning of ineffective) printWarning(warning)
     for (const series of snapshots ?? []) warnOfGap(series)
     if (flags.set === undefined) return
+    if (refusal !== null) return printWarning(`this change would be refused: ${refusal}`)
     const preview = { topic: name, present, proposed, partitions: described, snapshots: snapshots ?? [] }
     // A failure here is only a warning, because reading group offsets needs more permissions
     // than the rest of the command.

@@ -13,7 +13,7 @@ const cluster = await clusterFor(t, {
     { name: 'compacted', configs: { 'cleanup.policy': 'compact' } },
     { name: 'ledger', configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '30d' } },
     { name: 'covered', configs: { 'cleanup.policy': 'snapshot' } },
-    { name: 'idle-limit', configs: { 'cleanup.policy': 'snapshot', 'retention.ms': '20d' } },
+    { name: 'idle-limit', configs: { 'retention.ms': '20d' } },
     { name: 'unlimited', configs: { 'cleanup.policy': 'snapshot' } },
     { name: 'capped', configs: { 'cleanup.policy': 'snapshot,delete', 'retention.ms': '90d' } },
     { name: 'former', configs: { 'cleanup.policy': 'snapshot', 'retention.ms': -1 } },
@@ -27,6 +27,7 @@ const write = (topic: string) =>
   producer.sendAll(['1', '2', '3'].map((value) => ({ topic, key: 'k', value })))
 
 await admin.createQueue('jobs')
+await admin.alterConfigs({ type: 'topic', name: 'idle-limit' }, { 'cleanup.policy': 'snapshot' })
 await admin.alterConfigs({ type: 'topic', name: 'former' }, { 'cleanup.policy': 'delete' })
 for (const topic of ['expiring', 'forever', 'one-segment', 'compacted', 'ledger', 'former', 'jobs'])
   await write(topic)

@@ -97,9 +97,11 @@ t.test('a queue that ends is pruned in the same run', async (t) => {
   t.strictSame([await apply(file, { prunes: true }), await apply(file, { prunes: true })], [1, 0])
 })
 
-t.test('a limit without effect is pointed out', async (t) => {
-  const file = topicsFile('{ name: a, configs: { cleanup.policy: snapshot, retention.ms: 1d } }')
-  t.match((await plan(file)).topics, [{ notes: [/^retention\.ms=86400000 has no effect/] }])
+t.test('a limit without effect is pointed out, and refused with plain snapshots', async (t) => {
+  const file = (policy: string) =>
+    topicsFile(`{ name: a, configs: { cleanup.policy: ${policy}, retention.ms: 1d } }`)
+  t.match((await plan(file('compact'))).topics, [{ notes: [/^retention\.ms=86400000 has no effect/] }])
+  await t.rejects(plan(file('snapshot')), /retention\.ms=86400000 has no effect/)
 })
 
 t.test('the replicas that a reassignment adds for a while are no difference', async (t) => {

@@ -48,7 +48,9 @@ export function PolicyForm({ current, proposed, children }: PolicyFormProps) {
     const inheritsAnew =
       isLimitedSnapshotPolicy(draft.cleanup) !== isLimitedSnapshotPolicy(current['cleanup.policy'])
     const isSent = (name: PolicyConfig): boolean =>
-      edited[name] !== current[name] || (inheritsAnew && hasLimits && isRetentionLimit(name))
+      isRetentionLimit(name)
+        ? hasLimits && (inheritsAnew || edited[name] !== current[name])
+        : edited[name] !== current[name]
     const changes = policyConfigs.map((name) => [name, isSent(name) ? edited[name] : null])
     navigate(linkWith(Object.fromEntries(changes)))
   }
