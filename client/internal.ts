@@ -6,11 +6,12 @@
 export { Admin } from './admin/admin.ts'
 export { storeAcls } from './admin/admin-acls.ts'
 export { nullWithoutBalancer } from './admin/admin-balancer.ts'
-export { configOfEach, numericConfig, ownConfigsOf } from './admin/admin-configs.ts'
+export { alterConfigs, configOfEach, numericConfig, ownConfigsOf } from './admin/admin-configs.ts'
 export { featureLevelOf, findFeatureLevel } from './admin/admin-features.ts'
 export { availableLogDirs, reportStorage } from './admin/admin-log-dirs.ts'
 export { checkQueueSupported, setUpQueueGroup } from './admin/admin-queues.ts'
 export { hasHistories } from './admin/admin-remote-topics.ts'
+export { createTopics } from './admin/admin-topics.ts'
 export {
   type ClusterLayout,
   type LaidOutPartition,

@@ -13,10 +13,11 @@ import {
 } from '../../../client/internal.ts'
 import { recordsOf } from '../../log/recovery/dump.ts'
 import * as batch from '../../records/batch.ts'
-import type { RecordView } from '../../records/record.ts'
 import { batchPositions } from '../../records/scan.ts'
 import { expandedBytesMax } from './commands/log.ts'
 import { CommandError } from './errors.ts'
+
+type RecordView = ReturnType<typeof recordsOf>[number]
 
 export interface RecoveryTarget {
   readonly topic: string
@@ -106,7 +107,7 @@ export class NewerValues {
           topicId,
           partition,
           expectedOffset: this.#position,
-          records: admitted.map(contentOf),
+          records: admitted.map(toAppend),
         })
         this.#position += admitted.length
         return admitted.length
@@ -193,7 +194,7 @@ export class NewerValues {
   }
 }
 
-export function contentOf({
+export function toAppend({
   key,
   value,
   headers,

@@ -45,13 +45,13 @@ export function planAcls(source: readonly Acl[], target: readonly Acl[], scope: 
   const denies = source.filter(
     (acl) => !isAllow(acl) && (isSelected(acl) || allows.some((allow) => overlap(acl, allow))),
   )
-  const [inSource, inTarget] = [new Set(source.map(keyOf)), new Set(target.map(keyOf))]
-  const isMissing = (acl: Acl) => !inTarget.has(keyOf(acl))
+  const [inSource, inTarget] = [new Set(source.map(aclKeyOf)), new Set(target.map(aclKeyOf))]
+  const isMissing = (acl: Acl) => !inTarget.has(aclKeyOf(acl))
   const ineffectiveDenies = denies.filter(isIneffective)
   const missing = allows
     .filter(isMissing)
     .map((acl) => ({ acl, obstacle: obstacleTo(acl, ineffectiveDenies, scope) }))
-  const surplus = target.filter((acl) => isSelected(acl) && !inSource.has(keyOf(acl)))
+  const surplus = target.filter((acl) => isSelected(acl) && !inSource.has(aclKeyOf(acl)))
   const isRevoked = (acl: Acl): boolean => !scope.isKept(acl.principal) && scope.isRemovable(acl)
   return {
     denies: denies.filter(isMissing),
@@ -140,7 +140,7 @@ function overlap(a: Acl, b: Acl): boolean {
   return covers(a, b.resourceName) || covers(b, a.resourceName)
 }
 
-export const keyOf = (acl: Acl): string =>
+export const aclKeyOf = (acl: Acl): string =>
   JSON.stringify([
     acl.resourceType,
     acl.patternType,

@@ -1,7 +1,7 @@
 /** Plans the copy of the ACLs. */
 import { storeAcls } from '../../../client/internal.ts'
 import type { Acl } from '../../protocol/acl.ts'
-import { type AclScope, isAllow, keyOf, planAcls } from './acl-plan.ts'
+import { type AclScope, aclKeyOf, isAllow, planAcls } from './acl-plan.ts'
 import { changeTo, counted, type MigrationFinding, noteOn, problemWith, wholeCluster } from './findings.ts'
 import { brokerSetting, nullOn, type Side } from './side.ts'
 
@@ -13,11 +13,11 @@ export class SeenAcls {
   #keys = new Set<string>()
 
   has(acl: Acl): boolean {
-    return this.#keys.has(keyOf(acl))
+    return this.#keys.has(aclKeyOf(acl))
   }
 
   update(inSource: readonly Acl[], inTarget: readonly Acl[]): void {
-    this.#keys = new Set([...inSource, ...inTarget.filter((acl) => this.has(acl))].map(keyOf))
+    this.#keys = new Set([...inSource, ...inTarget.filter((acl) => this.has(acl))].map(aclKeyOf))
   }
 }
 

@@ -3,14 +3,13 @@
  * The target's registry would give their ids to other schemas. It reads samples, because records are copied without
  * being decompressed, and a later run copies none of them.
  */
-import type { TopicMetadata } from '../../../client/client.ts'
+import type { TopicPartition } from '../../../client/client.ts'
 import {
   type Cluster,
   fetchPartition,
   framingOf,
   nothingFetched,
   partitionName,
-  partitionsOf,
 } from '../../../client/internal.ts'
 import { Refused } from '../../base/errors.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
@@ -54,30 +53,54 @@ export function namesSchemas(records: readonly Sampled[], hasRegistry: boolean):
   })
 }
 
+interface SampledTopic {
+  isFound: boolean
+  /** The partitions that have had records to sample. */
+  readonly sampled: Set<number>
+}
+
+interface Place extends TopicPartition {
+  readonly topicId: string
+}
+
 export class SchemaUse {
   readonly #source: Side
-  /** By topic id: whether a sample has named a schema, and up to where each partition was sampled. */
-  #topics = new Map<string, { isFound: boolean; readonly ends: Map<number, number> }>()
+  /** By name and id. */
+  #topics = new Map<string, SampledTopic>()
 
   constructor(source: Side) {
     this.#source = source
   }
 
-  /** Returns a problem for each such topic. A further call reads only new records. @throws SideError */
+  /** Returns a problem for each such topic. A further call samples only the partitions that were empty. @throws SideError */
   async findProblems(pairs: readonly TopicPair[]): Promise<Remark[]> {
-    const keyOf = ({ name, source }: TopicPair): string => `${name} ${source.topicId}`
-    const known = this.#topics
-    const topics = pairs.map((pair) => ({
-      ...pair,
-      state: known.get(keyOf(pair)) ?? { isFound: false, ends: new Map<number, number>() },
-    }))
-    this.#topics = new Map(topics.map((one) => [keyOf(one), one.state]))
-    if (pairs.length === 0) return []
-    const hasRegistry = await this.#mayHaveRegistry()
-    return await forEachResource(topics, async (topic) => {
-      topic.state.isFound ||= await this.#sampleTopic(topic.source, topic.state.ends, hasRegistry)
-      return topic.state.isFound ? [problemWith(topic, lacksSchemas)] : []
+    const topics = pairs.map((pair) => {
+      const key = `${pair.name} ${pair.source.topicId}`
+      const state = this.#topics.get(key) ?? { isFound: false, sampled: new Set() }
+      const places = pair.source.partitions
+        .filter(({ index }) => !state.isFound && !state.sampled.has(index))
+        .map(({ index }) => ({ topic: pair.name, topicId: pair.source.topicId, partition: index }))
+      return { ...pair, key, state, places }
     })
+    this.#topics = new Map(topics.map(({ key, state }) => [key, state]))
+    const all = topics.flatMap(({ places }) => places)
+    const [starts, ends] = [await this.#offsetsAt(all, 'beginning'), await this.#offsetsAt(all, 'end')]
+    const hasRegistry = all.length > 0 && (await this.#mayHaveRegistry())
+    return await forEachResource(topics, async ({ state, places, ...topic }) => {
+      for (const place of places) {
+        const [start = 0, end = 0] = [starts, ends].map((offsets) => offsets.get(partitionName(place)))
+        if (state.isFound || start >= end) continue
+        state.isFound = await this.#sample(place, start, end, hasRegistry)
+        state.sampled.add(place.partition)
+      }
+      return state.isFound ? [problemWith(topic, lacksSchemas)] : []
+    })
+  }
+
+  async #offsetsAt(places: readonly Place[], at: 'beginning' | 'end'): Promise<Map<string, number>> {
+    const queries = places.map(({ topic, partition }) => ({ topic, partition, at }))
+    const rows = await this.#source.call('Describe on the topics', (admin) => admin.listOffsets(queries))
+    return new Map(rows.map((row) => [partitionName(row), row.offset]))
   }
 
   /** An ACL may hide the registry's topic. */
@@ -88,30 +111,15 @@ export class SchemaUse {
     return errors.get(schemasTopicName) !== 'UNKNOWN_TOPIC_OR_PARTITION'
   }
 
-  async #sampleTopic(
-    topic: TopicMetadata,
-    sampledEnds: Map<number, number>,
-    hasRegistry: boolean,
-  ): Promise<boolean> {
-    const offsetsAt = (at: 'beginning' | 'end') =>
-      this.#source.call('Describe on the topic', (admin) =>
-        admin.listOffsets(
-          partitionsOf([topic]).map(({ partition }) => ({ topic: topic.name, partition, at })),
-        ),
+  async #sample(place: Place, start: number, end: number, hasRegistry: boolean): Promise<boolean> {
+    const span = Math.max(0, end - tailOffsets - start)
+    for (let sample = 0, next = start; sample < samples + tailOffsets && next < end; sample++) {
+      const offset = Math.max(next, start + Math.floor(span * Math.min(1, sample / (samples - 1))))
+      const { records, nextOffset } = await this.#source.callCluster('Read on the topic', (cluster) =>
+        readSample(cluster, { ...place, offset }),
       )
-    const starts = new Map((await offsetsAt('beginning')).map(({ partition, offset }) => [partition, offset]))
-    for (const { partition, offset: end } of await offsetsAt('end')) {
-      const from = Math.max(starts.get(partition) ?? 0, sampledEnds.get(partition) ?? 0)
-      const span = Math.max(0, end - tailOffsets - from)
-      for (let sample = 0, next = from; sample < samples + tailOffsets && next < end; sample++) {
-        const offset = Math.max(next, from + Math.floor(span * Math.min(1, sample / (samples - 1))))
-        const { records, nextOffset } = await this.#source.callCluster('Read on the topic', (cluster) =>
-          readSample(cluster, { topic: topic.name, topicId: topic.topicId, partition, offset }),
-        )
-        if (namesSchemas(records, hasRegistry)) return true
-        next = nextOffset
-      }
-      sampledEnds.set(partition, end)
+      if (namesSchemas(records, hasRegistry)) return true
+      next = nextOffset
     }
     return false
   }
@@ -120,7 +128,7 @@ export class SchemaUse {
 /** Reads the records of open and aborted transactions too, which come from the same serializers. */
 function readSample(
   cluster: Cluster,
-  place: { topic: string; topicId: string; partition: number; offset: number },
+  place: Place & { readonly offset: number },
 ): Promise<{ records: Sampled[]; nextOffset: number }> {
   const what = `partition ${partitionName(place)}`
   const nothing = { records: [], nextOffset: place.offset + 1 }

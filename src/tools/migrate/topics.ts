@@ -1,8 +1,6 @@
 /** Finds the topics to create in the target cluster, and the partition counts and configs to change there. */
 import type { TopicMetadata, TopicPartition } from '../../../client/client.ts'
-import { partitionsOf, refused } from '../../../client/internal.ts'
-import { alterConfigs } from '../../../client/admin/admin-configs.ts'
-import { createTopics } from '../../../client/admin/admin-topics.ts'
+import { alterConfigs, createTopics, partitionsOf, refused } from '../../../client/internal.ts'
 import { CreateTopics } from '../../protocol/apis/create-topics.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
 import { isSnapshotsTopic, topicOfSnapshots } from '../../protocol/snapshot-format.ts'

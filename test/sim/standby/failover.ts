@@ -149,6 +149,7 @@ function follow(primary: SimulatedCluster, standby: SimulatedCluster) {
     target,
     topics,
     groups: new NameSelection(),
+    omitsSchemas: true,
     copiesAcls: true,
     isReadOnly: true,
     replicationFactor: undefined,

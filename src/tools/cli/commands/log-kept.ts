@@ -29,7 +29,7 @@ import { topicNamesIn } from '../../recovery/topic-names.ts'
 import { type ConfirmFlags, confirm } from '../confirm.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { byteSize, count } from '../format.ts'
-import { type CopiedRecords, contentOf, NewerValues, type RecoveryTarget } from '../newer-values.ts'
+import { type CopiedRecords, NewerValues, type RecoveryTarget, toAppend } from '../newer-values.ts'
 import { offlineWorld } from '../offline-world.ts'
 import { PartitionGaps } from '../partition-gaps.ts'
 import { print, printJson, printMessage, printTable } from '../terminal.ts'
@@ -261,7 +261,7 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
       const sendAll = async (): Promise<number> =>
         (
           await Promise.all(
-            lost.map((one) => producer.send({ topic: target.name, partition, ...contentOf(one) })),
+            lost.map((one) => producer.send({ topic: target.name, partition, ...toAppend(one) })),
           )
         ).length
       await recovered.add(summary, async () => {

@@ -48,6 +48,10 @@ t.test('every mistake is found before the first change, and names its line', asy
       ['name: wide\n  configs:\n    cleanup.policy: never', "'a b'"],
       [/^line 5: .*never/, /^line 6: .*INVALID_TOPIC/],
     ],
+    [
+      ['name: a\n  configs:\n    cleanup.policy: snapshot\n    retention.ms: 1d'],
+      [/^line 6: .*retention\.ms=86400000 has no effect/],
+    ],
     [['name: a\n  replicationFactor: 2'], [/^line 4: .*INVALID_REPLICATION_FACTOR/]],
     [['name: wide\n  partitions: 1'], [/^line 4: topic 'wide' exists with 2 partitions/]],
     [['name: wide\n  replicationFactor: 3'], [/^line 4: .* a replication factor of 1; .*rebalance/]],
@@ -97,11 +101,9 @@ t.test('a queue that ends is pruned in the same run', async (t) => {
   t.strictSame([await apply(file, { prunes: true }), await apply(file, { prunes: true })], [1, 0])
 })
 
-t.test('a limit without effect is pointed out, and refused with plain snapshots', async (t) => {
-  const file = (policy: string) =>
-    topicsFile(`{ name: a, configs: { cleanup.policy: ${policy}, retention.ms: 1d } }`)
-  t.match((await plan(file('compact'))).topics, [{ notes: [/^retention\.ms=86400000 has no effect/] }])
-  await t.rejects(plan(file('snapshot')), /retention\.ms=86400000 has no effect/)
+t.test('a limit without effect is pointed out', async (t) => {
+  const file = topicsFile('{ name: a, configs: { cleanup.policy: compact, retention.ms: 1d } }')
+  t.match((await plan(file)).topics, [{ notes: [/^retention\.ms=86400000 has no effect/] }])
 })
 
 t.test('the replicas that a reassignment adds for a while are no difference', async (t) => {

@@ -142,16 +142,18 @@ t.test('a preview warns of unread records, waiting jobs and delayed jobs', async
 })
 
 t.test('a limit on a topic with snapshots is previewed, or reported as having no effect', async (t) => {
-  const created = await run(
-    'topic',
-    'create',
-    'events',
-    '--config',
-    'cleanup.policy=snapshot',
-    '--config',
-    'retention.bytes=1GiB',
+  await run('topic', 'create', 'events', '--config', 'retention.bytes=1GiB')
+  const altered = await run('topic', 'alter', 'events', '--config', 'cleanup.policy=snapshot')
+  const refusal = /retention.ms=1000 has no effect/
+  t.match(await send(url, 'PATCH', '/api/topics/events/configs', { body: { 'retention.ms': '1s' } }), {
+    status: 400,
+  })
+  t.match((await send(url, 'GET', '/api/topics/events/timeline?set=retention.ms=1000')).body, { refusal })
+  t.match(
+    (await run('topic', 'retention', 'events', '--set', 'retention.ms=1000')).stderr,
+    /would be refused/,
   )
-  t.match(created.stderr, /retention.bytes=1073741824 has no effect/)
+  t.match(altered.stderr, /retention.bytes=1073741824 has no effect/)
   t.match((await run('topic', 'retention', 'events')).stderr, /retention.bytes=1073741824 has no effect/)
   const timeline = await send(url, 'GET', '/api/topics/events/timeline')
   t.match(timeline.body, { warnings: [/has no effect/] })
