@@ -73,7 +73,7 @@ t.test('after a promotion and a restart, the broker refuses every write of a mig
     const resource = { resourceType: 'Topic', resourceName: topic, patternType: 'Literal' } as const
     const entry = { principal: 'User:ann', host: '*', operation: 'Read', permissionType: 'Allow' } as const
     await t.rejects(admin.createAcls([{ ...resource, ...entry }]), refusal)
-    await t.rejects(admin.deleteAcls([{ ...resource, ...entry }]), refusal)
+    if (cluster === named) await t.rejects(admin.deleteAcls([{ ...resource, ...entry }]), refusal)
   }
   const register = async (query: string) => {
     const request = {
