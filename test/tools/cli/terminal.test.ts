@@ -142,6 +142,7 @@ t.test('group list shows lag on a terminal, and elsewhere with --lag', options, 
 })
 
 t.test('tables fit the terminal', options, async (t) => {
+  await admin.resetOffsets('live', { topics: ['orders'], to: 'beginning' })
   const consumer = client.consumer({
     groupId: 'live',
     topics: ['orders'],
