@@ -2,7 +2,6 @@
 import type { Codec } from '../../src/records/codecs.ts'
 import type { KafkaError } from '../base/errors.ts'
 import type { TopicPartition } from '../base/partition.ts'
-import type { KnownStarts } from './first-start.ts'
 import type { PartitionReader } from './partition-reader.ts'
 
 /** Takes records from the partitions and has them processed. */
@@ -42,6 +41,17 @@ export interface Generation {
   readonly leaderId: string
   readonly protocolName: string
   readonly assignment: Buffer
+}
+
+export interface KnownStart extends TopicPartition {
+  readonly topicId: string | undefined
+  readonly offset: number
+}
+
+/** What `from` stood for at a group's first start. */
+export interface KnownStarts {
+  /** By partition name, until the partition has a committed offset. null before they have been looked up. */
+  offsets: Map<string, KnownStart> | null
 }
 
 /** A consumer with an extension may join its group without topics. */

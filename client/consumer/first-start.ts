@@ -11,22 +11,13 @@ import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { partitionsOf, type TopicMetadata } from '../connection/metadata.ts'
 import { type ConsumerSettings, fromOf } from './consumer-settings.ts'
+import type { KnownStart, KnownStarts } from './extension.ts'
 import { fetchOffsets } from './group-offsets.ts'
 import { listOffsets } from './list-offsets.ts'
 import type { OffsetCommitter } from './offset-committer.ts'
 import type { PartitionReader } from './partition-reader.ts'
 import type { StartPosition } from './start-positions.ts'
 import { toRegExp } from './topic-pattern.ts'
-
-interface Start extends TopicPartition {
-  readonly topicId: string | undefined
-  readonly offset: number
-}
-
-export interface KnownStarts {
-  /** By partition name, until the partition has a committed offset. null before they have been looked up. */
-  offsets: Map<string, Start> | null
-}
 
 type PartitionFilter = (partition: TopicPartition) => boolean
 
@@ -96,7 +87,7 @@ export class FirstStart {
     return cleared.size === 0 ? null : (partition) => cleared.has(partitionName(partition))
   }
 
-  async #listStarts(isUnstarted: PartitionFilter | null): Promise<Start[]> {
+  async #listStarts(isUnstarted: PartitionFilter | null): Promise<KnownStart[]> {
     if (isUnstarted === null) return []
     const settings = this.#settings
     const topics = await this.#cluster.retry('topics', () => this.#existingTopics())

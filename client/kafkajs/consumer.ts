@@ -7,7 +7,7 @@
  */
 import { messageOf } from '../../src/base/errors.ts'
 import type { Timer } from '../base/transport.ts'
-import type { KnownStarts } from '../consumer/first-start.ts'
+import type { KnownStarts } from '../consumer/extension.ts'
 import { describeGroups } from './admin-groups.ts'
 import { PartitionAssigners } from './assigners.ts'
 import { check, fieldsOf } from './error-mapping.ts'
