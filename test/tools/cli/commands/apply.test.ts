@@ -94,6 +94,7 @@ t.test('an export matches its cluster, and gives a different cluster the same 1,
   const { stdout: file, stderr } = await lograft(['topic', 'export', ...address])
   t.match(stderr, /omits the attempts/)
   t.notMatch(file, /__|_schemas|initial/)
+  t.notMatch(file, /replicationFactor/, 'nobody has chosen a factor')
   t.match(await apply(file, '--check', '--prune'), { code: 0, stdout: /^the cluster matches/ })
   t.match(await apply((await lograft(['topic', 'export', '--json', ...address])).stdout, '--check'), {
     code: 0,

@@ -221,3 +221,17 @@ t.test('--topic moves a topic with its snapshots and no other', (t) =>
     )
   }),
 )
+
+t.test('a rebalance waits for the topics that grow, and leaves them three replicas', (t) =>
+  SimulatedCluster.run({ brokers: 3, controllers: 1 }, async (cluster) => {
+    await cluster.start(1)
+    await cluster.withClient(async (client) => {
+      await client.admin().createTopics([{ name: topic, partitions: 6 }])
+      await cluster.start(2, 3)
+      const scene = new Scene(cluster, client)
+      await scene.rebalance()
+      t.match(scene.warnings, [/raising 1 topic to three replicas/])
+      t.equal(await scene.loads(), '6/2 6/2 6/2')
+    })
+  }),
+)
