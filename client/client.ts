@@ -188,13 +188,11 @@ export type { ShareConsumer } from './share/share-consumer.ts'
 export type { ShareConsumerOptions } from './share/share-settings.ts'
 export type { RetiredSnapshots } from './snapshots/retire.ts'
 export type { SnapshotName } from './snapshots/series.ts'
+export type { RestoredSnapshot, Snapshot, SnapshotGap } from './snapshots/snapshot.ts'
 export type {
   ListSnapshotsOptions,
   NewSnapshot,
-  RestoredSnapshot,
-  Snapshot,
   SnapshotConsumerOptions,
-  SnapshotGap,
   SnapshotSeries,
   Snapshots,
   StatefulConsumerOptions,

@@ -4,8 +4,8 @@
  */
 import type { KafkaError } from '../base/errors.ts'
 import { mapConcurrently } from '../base/map-concurrently.ts'
+import type { TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import type { PartitionReader } from './partition-reader.ts'
 
 export interface ManagedState {
   /** Undefined while it is restored. */
@@ -24,11 +24,22 @@ export interface ManagedState {
   release(): void
 }
 
+/** What a managed state needs of its `PartitionReader`. */
+export interface StateReader extends TopicPartition {
+  readonly name: string
+  readonly delivered: number
+  readonly processed: number
+  readonly isRevoked: boolean
+  readonly isLost: boolean
+  readonly managed: ManagedState | undefined
+  seek(start: 'beginning'): void
+}
+
 /** What a managed state needs of its consumer. */
 export interface StateHost {
   /** Ends with the consumer. */
   readonly cluster: Cluster
-  hasUnfinished(reader: PartitionReader): boolean
+  hasUnfinished(reader: StateReader): boolean
   /** The reader may have records to take, or need a position. */
   wake(): void
   /** Ends the loop or `run` with this error. */
@@ -38,7 +49,7 @@ export interface StateHost {
 /** Saves what it can within `timeoutMs`. The next owner reads the other records again. Never rejects. */
 export async function releaseStates(
   { scope, settings }: Cluster,
-  readers: readonly PartitionReader[],
+  readers: readonly StateReader[],
   timeoutMs: number,
 ): Promise<void> {
   const states = readers.flatMap(({ managed }) => managed ?? [])

@@ -95,7 +95,7 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
     this.revoked = new RevokedReaders(cluster.metadata, settings)
     this.#stateHost = {
       cluster: cluster.within(scope),
-      hasUnfinished: (reader) => this.hasUnfinished(reader),
+      hasUnfinished: (reader: PartitionReader) => this.hasUnfinished(reader),
       wake: () => {
         this.fetcher.wake()
         this.wake()

@@ -4,8 +4,7 @@ import * as batch from '../../src/records/batch.ts'
 import { NoOffset } from '../base/errors.ts'
 import type { TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import type { ManagedState, StateHost } from './managed-state.ts'
-import type { PartitionReader } from './partition-reader.ts'
+import type { ManagedState, StateHost, StateReader } from './managed-state.ts'
 
 export interface RestoredState {
   /** The topic to which the state belongs. */
@@ -18,7 +17,7 @@ export interface RestoredState {
    */
   restoreAgain?(cluster: Cluster, position: number): Promise<number | null>
   /** Present if the consumer owns the state. It is called once, with the partition's new reader. */
-  manage?(reader: PartitionReader, host: StateHost): ManagedState
+  manage?(reader: StateReader, host: StateHost): ManagedState
 }
 
 /** Called whenever a partition is assigned. */

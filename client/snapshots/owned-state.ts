@@ -9,8 +9,7 @@ import { CancellationScope } from '../base/cancellation-scope.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { Aborted, asKafkaError, InvalidArgument } from '../base/errors.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import type { ManagedState, StateHost } from '../consumer/managed-state.ts'
-import type { PartitionReader } from '../consumer/partition-reader.ts'
+import type { ManagedState, StateHost, StateReader } from '../consumer/managed-state.ts'
 import type { SnapshotContent } from './content-chunks.ts'
 
 /** Where the states of one partition come from, and where they go. */
@@ -39,7 +38,7 @@ const finishCheckMsMax = 100
 const transientCodes = new Set<string>(['INVALID_RECORD', 'OFFSET_OUT_OF_RANGE'])
 
 export class OwnedState implements ManagedState {
-  readonly #reader: PartitionReader
+  readonly #reader: StateReader
   readonly #host: StateHost
   readonly #store: StateStore
   /** Ends with the assignment. */
@@ -51,7 +50,7 @@ export class OwnedState implements ManagedState {
   /** Settles after the saves that have been started, which run one at a time. */
   #saved: Promise<void> = Promise.resolve()
 
-  constructor(reader: PartitionReader, host: StateHost, store: StateStore) {
+  constructor(reader: StateReader, host: StateHost, store: StateStore) {
     this.#reader = reader
     this.#host = host
     this.#store = store

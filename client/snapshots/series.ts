@@ -26,7 +26,6 @@ import { mapConcurrently } from '../base/map-concurrently.ts'
 import { checkWholeNumber } from '../base/options.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import type { Snapshot } from './snapshots.ts'
 import type { SnapshottedTopic } from './snapshotted-topic.ts'
 import { findSnapshots, logStartOf, type StoredSnapshot } from './stored-snapshots.ts'
 
@@ -188,17 +187,4 @@ export async function holdLog(
     if (!isHoldDenied(error)) throw error
     cluster.settings.logger.warn(series, `consumer: it does not hold the log: ${messageOf(error)}`)
   }
-}
-
-export function toSnapshot({
-  topic,
-  partition,
-  offset,
-  sizeBytes,
-  savedAtMs,
-  name = defaultName,
-  version = 1,
-}: Snapshot): Snapshot {
-  const isNamed = name !== defaultName || version !== 1
-  return { topic, partition, offset, sizeBytes, savedAtMs, ...(isNamed && { name, version }) }
 }

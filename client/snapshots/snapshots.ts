@@ -40,22 +40,11 @@ import {
   type SnapshotName,
   seriesIdOf,
   snapshotsIn,
-  toSnapshot,
 } from './series.ts'
+import { type RestoredSnapshot, type Snapshot, type SnapshotGap, toSnapshot } from './snapshot.ts'
 import { findSnapshottedTopic, type SnapshottedTopic } from './snapshotted-topic.ts'
 import { StatefulConsumer, type StateOptions } from './stateful-consumer.ts'
 import { readContent, type StoredSnapshot } from './stored-snapshots.ts'
-
-export interface Snapshot extends TopicPartition {
-  /** Name and version are absent for version 1 of the default name. */
-  readonly name?: string
-  readonly version?: number
-  /** The state contains the effect of all records below this offset. */
-  readonly offset: number
-  readonly sizeBytes: number
-  /** Milliseconds since 1970. */
-  readonly savedAtMs: number
-}
 
 export interface NewSnapshot extends TopicPartition, SnapshotName {
   /** The offset of the first record that the state does not contain. */
@@ -101,25 +90,10 @@ export interface SnapshotSeries extends TopicPartition {
   readonly gap?: SnapshotGap
 }
 
-/** Deleted records that a snapshot does not contain. */
-export interface SnapshotGap {
-  /** The offset of the snapshot. */
-  readonly from: number
-  /** The log start offset. */
-  readonly to: number
-}
-
 export interface ListSnapshotsOptions extends CallOptions {
   /** Defaults to all. */
   readonly partitions?: readonly number[]
   readonly timeoutMs?: number
-}
-
-export interface RestoredSnapshot extends Snapshot {
-  /** Can be read once. Throws at its end if the content is damaged, so use the state only after that. */
-  readonly content: AsyncIterable<Buffer>
-  /** Present if records after it were deleted, so that the log cannot bring its state up to date. */
-  readonly gap?: SnapshotGap
 }
 
 /** What all snapshot consumers accept. */
@@ -306,7 +280,7 @@ export class Snapshots {
       ? new StatefulConsumer(
           this.#cluster,
           { ...(others as StatefulConsumerOptions<object>), offsetReset: 'none' },
-          { sourceOf, save: (snapshot, call) => this.save(snapshot, call) },
+          { sourceOf, save: (snapshot, signal) => this.save(snapshot, { signal }) },
         )
       : await this.#restoreAll(partitions.map(sourceOf), others as SnapshotConsumerOptions)
     for (const [key, used] of this.#consumers) if (!used.consumer.isReading) this.#consumers.delete(key)

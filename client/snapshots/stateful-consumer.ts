@@ -13,8 +13,8 @@ import { createProducer } from '../producer/producer.ts'
 import type { SnapshotContent } from './content-chunks.ts'
 import { newStateCheck, OwnedState, type StateStore } from './owned-state.ts'
 import { isTrimmed, restoreNewest, type StateSource } from './partition-state.ts'
-import { holdLog } from './series.ts'
-import type { RestoredSnapshot, Snapshots } from './snapshots.ts'
+import { holdLog, type SnapshotName } from './series.ts'
+import type { RestoredSnapshot } from './snapshot.ts'
 
 /** How a snapshot consumer creates, restores and saves the state of a partition. */
 export interface StateOptions<S extends object> {
@@ -47,7 +47,10 @@ export interface StatefulBatch<S> extends ConsumerBatch {
 /** What the consumer needs of `Snapshots`. */
 export interface StateAccess {
   sourceOf(partition: TopicPartition): StateSource
-  readonly save: Snapshots['save']
+  save(
+    snapshot: TopicPartition & SnapshotName & { topicId: string; offset: number; content: SnapshotContent },
+    signal: AbortSignal,
+  ): Promise<unknown>
 }
 
 /** These act on failed records, which end a stateful consumer instead. */
@@ -85,10 +88,7 @@ export class StatefulConsumer<S extends object> extends Consumer {
           intervalMs: saveIntervalMs ?? 60_000,
           serialize: (value) => save(value as S, partition),
           store: (offset, content, signal) =>
-            access.save(
-              { ...partition, ...source.series, topicId: source.topicId, offset, content },
-              { signal },
-            ),
+            access.save({ ...partition, ...source.series, topicId: source.topicId, offset, content }, signal),
         },
       }
       return {

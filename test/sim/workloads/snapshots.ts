@@ -4,7 +4,7 @@
  * else happens (snapshot-hazards.ts), an application has the whole state or gets an error.
  */
 import type { Client, Producer } from '../../../client/client.ts'
-import type { RestoredSnapshot } from '../../../client/snapshots/snapshots.ts'
+import type { RestoredSnapshot } from '../../../client/snapshots/snapshot.ts'
 import type { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 import { ClusterClient } from '../cluster-client.ts'
 import { type Context, sleep } from '../context.ts'
