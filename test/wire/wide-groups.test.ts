@@ -39,9 +39,10 @@ for (const protocol of ['classic', 'consumer'] as const) {
     await client.producer().send({ topic: 'other', value: 'a' })
 
     const args = [broker.bootstrap, 'wide', protocol, ...topics]
+    // Lower the members' priority, because their thousand threads would starve the broker's one.
     const peers = [
-      Peer.start('java', kafkaJars.javaArguments(source('java/WideGroup.java'), args)),
-      Peer.start(python, ['-u', source('python/wide_group.py'), ...args]),
+      Peer.start('nice', ['-n19', 'java', ...kafkaJars.javaArguments(source('java/WideGroup.java'), args)]),
+      Peer.start('nice', ['-n19', python, '-u', source('python/wide_group.py'), ...args]),
     ]
     t.teardown(() => Promise.all(peers.map((peer) => peer.end('SIGKILL'))))
     const namesOf = (round: number) => Array.from({ length: batch }, (_, n) => `member-${round}-${n}`)
