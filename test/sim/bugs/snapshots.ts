@@ -67,7 +67,11 @@ export const snapshotBugs: readonly Bug[] = [
     seed: 0,
     scenario: saving(clusterWith(1, []), 'deletion'),
     edits: [
-      edit('../client/snapshots/partition-state', 'await hasLostSnapshots(cluster, partition)', 'false'),
+      edit(
+        '../client/snapshots/partition-state',
+        'const snapshot = stored.at(-1);',
+        'const snapshot = stored.at(-1); if (snapshot === undefined) return { offset: logStart };',
+      ),
     ],
   },
   {
