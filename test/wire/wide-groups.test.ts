@@ -39,10 +39,9 @@ for (const protocol of ['classic', 'consumer'] as const) {
     await client.producer().send({ topic: 'other', value: 'a' })
 
     const args = [broker.bootstrap, 'wide', protocol, ...topics]
-    // Lower the members' priority, because their thousand threads would starve the broker's one.
     const peers = [
-      Peer.start('nice', ['-n19', 'java', ...kafkaJars.javaArguments(source('java/WideGroup.java'), args)]),
-      Peer.start('nice', ['-n19', python, '-u', source('python/wide_group.py'), ...args]),
+      Peer.start('java', kafkaJars.javaArguments(source('java/WideGroup.java'), args)),
+      Peer.start(python, ['-u', source('python/wide_group.py'), ...args]),
     ]
     t.teardown(() => Promise.all(peers.map((peer) => peer.end('SIGKILL'))))
     const namesOf = (round: number) => Array.from({ length: batch }, (_, n) => `member-${round}-${n}`)
@@ -51,12 +50,13 @@ for (const protocol of ['classic', 'consumer'] as const) {
     }
 
     let smallGroups = 0
-    /** Eight groups with consecutive numbers use all coordinators. */
+    /** Eight groups with consecutive numbers use all coordinators. The initial delay of the classic ones sets the pace. */
     const joinSmallGroups = () =>
       Promise.all(
-        Array.from({ length: 8 }, async () => {
+        Array.from({ length: 8 }, async (_, n) => {
+          const groupProtocol = n < 4 ? 'classic' : 'consumer'
           const groupId = `small-${smallGroups++}`
-          const options = { topics: ['other'], groupId, groupProtocol: protocol, from: 'beginning' } as const
+          const options = { topics: ['other'], groupId, groupProtocol, from: 'beginning' } as const
           const values: string[] = []
           await using consumer = client.consumer({ ...options, stopAtEnd: true })
           for await (const { value } of consumer) values.push(String(value))
