@@ -173,7 +173,6 @@ export async function alterConfigs(
   ifAbsent: readonly string[] = [],
 ): Promise<void> {
   const plain = plainConfigs(changes)
-  checkChangeOptions(cluster, 'alterConfigs', options, ['validateOnly'])
   await retryFailedItems(cluster, `settings of ${labelOf(resource)}`, [resource], async () => {
     const target = await targetOfChange(cluster, resource, Object.keys(plain))
     const response = await cluster.request(target, IncrementalAlterConfigs, {
@@ -226,6 +225,7 @@ export async function alterConfigsChecked(
   changes: { readonly [name: string]: ConfigValue | null },
   options: { validateOnly?: boolean },
 ): Promise<void> {
+  checkChangeOptions(cluster, 'alterConfigs', options, ['validateOnly'])
   const changed = Object.entries(plainConfigs(changes)).filter(([name]) => limitConfigs.includes(name))
   const before =
     changed.length > 0 && resource?.type === 'topic' ? await limitsOf(cluster, resource, changed) : null

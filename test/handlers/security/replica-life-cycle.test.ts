@@ -11,7 +11,7 @@ const [moving, placed] = [
   { topic: 'moving', partition: 0 },
   { topic: 'placed', partition: 0 },
 ]
-await admin.createTopics([{ name: 'moving' }, { name: 'placed' }])
+await admin.createTopics(['moving', 'placed'].map((name) => ({ name, replicationFactor: 1 })))
 // Only broker 1 has the files for tokens.
 for (const id of [2, 3, 4]) await brokers.start(id, { set: { 'sasl.enabled.mechanisms': 'PLAIN' } })
 await admin.alterPartitionReassignments([{ ...placed, replicas: [1, 2] }])

@@ -64,22 +64,19 @@ t.test('a flipped bit in any byte costs one batch until it is patched, even on a
   t.strictSame(bench.contents(), before)
 })
 
-t.test(
-  'a fetch never gets a wrong offset, length or epoch, which no checksum covers',
-  async (t) => {
-    const leader = await leaderWith(200)
-    for (const at of [3, 7, 11, 15]) {
-      const copy = await copyOf(leader, oneSegment)
-      flip(copy, 21, at)
-      const limits = { boundOffset: 200, maxBytes: 1 << 20, minOne: true }
-      t.ok((await copy.log.read(0, limits)).nextOffset <= 21)
-      t.ok(
-        (await Promise.resolve(copy.log.read(21, limits)).catch((error: unknown) => error)) instanceof
-          SegmentDamaged,
-      )
-    }
-  },
-)
+t.test('a fetch never gets a wrong offset, length or epoch, which no checksum covers', async (t) => {
+  const leader = await leaderWith(200)
+  for (const at of [3, 7, 11, 15]) {
+    const copy = await copyOf(leader, oneSegment)
+    flip(copy, 21, at)
+    const limits = { boundOffset: 200, maxBytes: 1 << 20, minOne: true }
+    t.ok((await copy.log.read(0, limits)).nextOffset <= 21)
+    t.ok(
+      (await Promise.resolve(copy.log.read(21, limits)).catch((error: unknown) => error)) instanceof
+        SegmentDamaged,
+    )
+  }
+})
 
 t.test(
   'a bad sector costs the batches on it, and the segment is copied if a write does not cure it',
