@@ -8,6 +8,7 @@ import { snapshotsTopicOf } from '../../src/protocol/snapshot-format.ts'
 import {
   defaultName,
   isSnapshotName,
+  lostHoldsName,
   nameRule,
   type SeriesId,
   type seriesFields,
@@ -26,7 +27,7 @@ import { mapConcurrently } from '../base/map-concurrently.ts'
 import { checkWholeNumber } from '../base/options.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import type { SnapshottedTopic } from './snapshotted-topic.ts'
+import { findSnapshottedTopic, type SnapshottedTopic } from './snapshotted-topic.ts'
 import { findSnapshots, logStartOf, type StoredSnapshot } from './stored-snapshots.ts'
 
 export interface SnapshotName {
@@ -175,14 +176,39 @@ export function isHoldDenied(error: unknown): boolean {
   )
 }
 
+type SeriesPlace = TopicPartition & { readonly topicId: string; readonly series: SeriesId | null }
+
 /** Keeps the records that a named consumer has not covered with a snapshot, if it may. @throws KafkaError */
-export async function holdLog(
+export async function holdLog(cluster: Cluster, { series, ...place }: SeriesPlace): Promise<void> {
+  if (series !== null) await tryHold(cluster, place, 'open', series)
+}
+
+/**
+ * Makes the other series of the first partition hold this one too. It may have been added without their applications'
+ * knowledge, and its first snapshot would then delete records that they have not read.
+ * @throws KafkaError
+ */
+export async function extendHolds(cluster: Cluster, { series: own, ...place }: SeriesPlace): Promise<void> {
+  if (place.partition === 0) return
+  const topic = await findSnapshottedTopic(cluster, place)
+  const isOwn = (one: StoredSeries) => (own === null ? one.isIndexed : seriesLabel(one) === seriesLabel(own))
+  const first = await describeSeries(cluster, topic, 0)
+  const others = first.series.filter((one) => !isOwn(one) && one.name !== lostHoldsName)
+  if (others.length === 0) return
+  const { series, retired } = await describeSeries(cluster, topic, place.partition)
+  const known = new Set([...series.map(seriesLabel), ...retired])
+  for (const { name, version, keepsHistory } of others.filter((one) => !known.has(seriesLabel(one))))
+    await tryHold(cluster, place, 'hold', { name, version, keepsHistory })
+}
+
+async function tryHold(
   cluster: Cluster,
-  { series, ...place }: TopicPartition & { readonly topicId: string; readonly series: SeriesId | null },
+  place: Omit<SeriesPlace, 'series'>,
+  action: 'open' | 'hold',
+  series: SeriesChange,
 ): Promise<void> {
-  if (series === null) return
   try {
-    await alterSeries(cluster, place, 'open', series)
+    await alterSeries(cluster, place, action, series)
   } catch (error) {
     if (!isHoldDenied(error)) throw error
     cluster.settings.logger.warn(series, `consumer: it does not hold the log: ${messageOf(error)}`)

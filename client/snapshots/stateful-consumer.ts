@@ -13,7 +13,7 @@ import { createProducer } from '../producer/producer.ts'
 import type { SnapshotContent } from './content-chunks.ts'
 import { newStateCheck, OwnedState, type StateStore } from './owned-state.ts'
 import { isTrimmed, restoreNewest, type StateSource } from './partition-state.ts'
-import { holdLog, type SnapshotName } from './series.ts'
+import { extendHolds, holdLog, type SnapshotName } from './series.ts'
 import type { RestoredSnapshot } from './snapshot.ts'
 
 /** How a snapshot consumer creates, restores and saves the state of a partition. */
@@ -81,6 +81,7 @@ export class StatefulConsumer<S extends object> extends Consumer {
           hasSnapshot = found !== null
           const value =
             found === null ? checkIsNew('initial', initial(partition)) : checkIsNew('restore', found.result)
+          if (found === null && save !== undefined) await extendHolds(within, source)
           await holdLog(within, source)
           return { value, offset: found?.offset ?? 0 }
         },

@@ -279,3 +279,21 @@ t.test('what could give a wrong state is refused', (t) =>
     await consumer.close()
   }),
 )
+
+t.test('a group does not delete the records of an added partition that a stopped group still needs', (t) =>
+  withJobs(1, async ({ client, send, sleep }) => {
+    const tally = async (groupId: string) => {
+      const consumer = await join(client, { groupId, stopAtEnd: true })
+      await consumer.run(count)
+      await sleep('10s')
+      return [await saved(client, 0, groupId), await saved(client, 1, groupId)].map((one) => one?.[1])
+    }
+    await (await join(client, { groupId: 'stopped', stopAtEnd: true })).run(count)
+    await client.admin().createPartitions('jobs', 2)
+    await send(6, 2)
+    t.strictSame(await tally('totals'), [3, 3])
+    t.strictSame(await tally('stopped'), [3, 3])
+    const [start] = await client.admin().listOffsets([{ ...jobs, partition: 1, at: 'beginning' }])
+    t.equal(start?.offset, 3, 'the records go once both have saved')
+  }),
+)
