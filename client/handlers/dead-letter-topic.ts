@@ -1,16 +1,16 @@
 /** Prepares the topic of the option `deadLetter`, so that it accepts every record and keeps the pending ones. */
 import { keepPendingConfig, keepPendingSinceLevel } from '../../src/protocol/queues.ts'
-import { alterConfigs, describeConfigs } from '../admin/admin-configs.ts'
+import { alterConfigs, configOfEach, describeConfigs } from '../admin/admin-configs.ts'
 import { featureLevelOf } from '../admin/admin-features.ts'
 import { createTopics } from '../admin/admin-topics.ts'
 import { type Configs, deadLetterBytesMax, unless } from '../admin/queue-parts.ts'
-import { asKafkaError } from '../base/errors.ts'
+import { asKafkaError, KafkaError } from '../base/errors.ts'
 import type { Cluster } from '../connection/cluster.ts'
 
 const keeping = { [keepPendingConfig]: 'true' }
 const sizeLimit = { 'max.message.bytes': String(deadLetterBytesMax) }
 
-/** @throws KafkaError when the topic is missing and cannot be created */
+/** @throws KafkaError when the topic is compacted, or is missing and cannot be created */
 export async function prepareDeadLetterTopic(cluster: Cluster, topic: string): Promise<void> {
   const [level, { errors }] = await Promise.all([
     featureLevelOf(cluster, 'any'),
@@ -22,7 +22,21 @@ export async function prepareDeadLetterTopic(cluster: Cluster, topic: string): P
     isMissing &&
     (await create(cluster, topic, canKeep ? keeping : { 'retention.ms': '-1', 'retention.bytes': '-1' }))
   await cluster.topic(topic)
-  if (canKeep && !isCreated) await adopt(cluster, topic)
+  if (isCreated) return
+  await refuseCompacted(cluster, topic)
+  if (canKeep) await adopt(cluster, topic)
+}
+
+/** A failure to find out, as without DescribeConfigs, refuses nothing. */
+async function refuseCompacted(cluster: Cluster, topic: string): Promise<void> {
+  const policies = await cluster.bestEffort((brief) =>
+    configOfEach(brief, 'topic', [topic], 'cleanup.policy'),
+  )
+  if (policies?.get(topic)?.includes('compact') !== true) return
+  const what = `the dead-letter topic ${topic} is compacted, so it would lose dead letters that share a key`
+  throw new KafkaError('INVALID_CONFIG', what, {
+    advice: 'name a different topic, or set its cleanup.policy=delete',
+  })
 }
 
 /** Returns false if the topic exists by now. */

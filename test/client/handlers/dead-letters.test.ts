@@ -112,3 +112,14 @@ t.test('a seek abandons a dead letter that cannot be written', async (t) => {
     t.match(await client.admin().committedOffsets('g'), [{ offset: 3 }])
   })
 })
+
+t.test('run refuses a compacted dead-letter topic, which would keep one failure of each key', async (t) => {
+  const dead = { name: 'dead', configs: { 'cleanup.policy': 'compact' } }
+  await simulated({ topics: ['jobs', dead] }, async ({ client }) => {
+    const consumer = client.consumer({ ...group, deadLetter: { topic: 'dead' }, stopAtEnd: true })
+    await t.rejects(
+      consumer.run(() => {}),
+      { code: 'INVALID_CONFIG', message: /dead is compacted/, advice: /cleanup.policy=delete/ },
+    )
+  })
+})
