@@ -54,8 +54,13 @@ export async function printShared(
   if (failures.length > 0) throw failures[0]
 }
 
-/** Starts partitions without an offset at `to`. If the group has members, share.auto.offset.reset applies instead. */
-async function setMissingOffsets(admin: Admin, groupId: string, topic: string, to: Position): Promise<void> {
+/** Gives each partition without an offset its start. If the group has members, share.auto.offset.reset applies instead. */
+async function setMissingOffsets(
+  admin: Admin,
+  groupId: string,
+  topic: string,
+  from: Position,
+): Promise<void> {
   const ignoring = (code: string) => (error: unknown) => {
     if (asKafkaError(error).code !== code) throw error
   }
@@ -67,5 +72,7 @@ async function setMissingOffsets(admin: Admin, groupId: string, topic: string, t
   const partitions = partitionsOf(await admin.describeTopics([topic])).filter(
     ({ partition }) => !started.has(partition),
   )
+  // After the first start, a partition without an offset has been added, so all its records are new.
+  const to = started.size === 0 ? from : 'beginning'
   await admin.resetOffsets(groupId, { type: 'share', partitions, to }).catch(ignoring('NON_EMPTY_GROUP'))
 }

@@ -154,3 +154,14 @@ t.test('consumer groups and share groups', async (t) => {
   ])
   t.match(mismatch, { code: /^[12]$/, stderr: /is a consumer group, not a share group/ })
 })
+
+t.test('--from does not make a share group skip the records of an added partition', async (t) => {
+  const [topic, queue] = [newName('topic'), newName('queue')]
+  const flags = ['--group', queue, '--group-protocol', 'share', '--from', '1', '--count', '1']
+  await run('topic', 'create', topic)
+  await runWithInput('1\n2\n', 'produce', topic)
+  t.equal((await run('consume', topic, ...flags)).stdout, '2\n')
+  await run('topic', 'alter', topic, '--partitions', '2')
+  await runWithInput('3\n4\n', 'produce', topic, '--partition', '1')
+  t.equal((await run('consume', topic, ...flags)).stdout, '3\n')
+})
