@@ -22,6 +22,9 @@ export async function followPartitions(
   const { metadata, scope } = cluster
   const subscribed = new SubscribedTopics(cluster, settings)
   if (settings.topicPattern !== null) await cluster.retry('topics', () => subscribed.update())
+  // What the client has cached may lack added partitions, which `stopAtEnd` would never read.
+  const cached = subscribed.names.filter((name) => metadata.cachedTopic(name) !== undefined)
+  if (cached.length > 0) await cluster.retry('topics', () => metadata.refresh(cached))
   let topics = await Promise.all(subscribed.names.map((name) => cluster.topic(name)))
   await assign(partitionsOf(topics).map(toTopicPartition))
   while (!settings.stopAtEnd) {
