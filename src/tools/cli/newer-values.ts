@@ -1,6 +1,7 @@
 /**
  * Decides which records of a kept copy may be appended to a compacted partition. At its new offset a record replaces
  * the latest value of its key, so it is admitted only if that value is known to be older, or if there is none.
+ * A key without a value may also have been deleted by a tombstone that has expired, which only the user can know.
  */
 import { createHash } from 'node:crypto'
 import { OffsetConflict, type Producer, type ProducerRecord } from '../../../client/client.ts'
@@ -27,6 +28,13 @@ export interface RecoveryTarget {
   readonly divergence: number | null
 }
 
+export interface TombstoneRules {
+  /** The tombstone for a record that was written before this time may have expired. */
+  readonly expiredBeforeMs: number
+  /** Whether a record is left out if such a tombstone may have deleted its key. */
+  readonly skipsAbsentKeys: boolean
+}
+
 /** The committed records of one batch of the copy, and whether the partition lacks them. */
 export interface CopiedRecords {
   readonly records: readonly RecordView[]
@@ -40,6 +48,8 @@ interface KeyState {
   copyOffset: number | null
   /** The copy's records with the key are admitted from this offset on. */
   admittedFrom: number
+  /** Whether the partition may lack the key because its tombstone has expired. */
+  mayBeDeleted?: boolean
 }
 
 const fetchBytesMax = 4_194_304
@@ -61,18 +71,22 @@ export class NewerValues {
   superseded = 0
   readonly #cluster: Cluster
   readonly #target: RecoveryTarget
+  readonly #rules: TombstoneRules
   /** The keys of the lost records, by their hashes. */
   readonly #keys = new Map<string, KeyState>()
   /** The offset up to which the partition has been read. */
   #position = 0
+  /** The partition has a record at every offset from this one up to `#position`. */
+  #completeFrom = 0
 
   /** @param copy is read three times @throws CommandError, KafkaError */
   static async compare(
     cluster: Cluster,
     target: RecoveryTarget,
+    rules: TombstoneRules,
     copy: () => AsyncIterable<CopiedRecords>,
   ): Promise<NewerValues> {
-    const values = new NewerValues(cluster, target)
+    const values = new NewerValues(cluster, target, rules)
     for await (const { records, isLost } of copy())
       if (isLost) for (const record of records) values.#track(record)
     await values.#readToEnd()
@@ -82,14 +96,15 @@ export class NewerValues {
     return values
   }
 
-  private constructor(cluster: Cluster, target: RecoveryTarget) {
+  private constructor(cluster: Cluster, target: RecoveryTarget, rules: TombstoneRules) {
     this.#cluster = cluster
     this.#target = target
+    this.#rules = rules
   }
 
-  /** The number of lost keys of which the partition has no record, not even a tombstone. */
+  /** The number of lost keys that the partition may lack because their tombstones have expired. */
   get absentKeys(): number {
-    return [...this.#keys.values()].filter(({ latest }) => latest === null).length
+    return [...this.#keys.values()].filter(({ mayBeDeleted }) => mayBeDeleted).length
   }
 
   /**
@@ -143,8 +158,16 @@ export class NewerValues {
   #decide(record: RecordView): void {
     const state = this.#stateOf(record)
     if (state === undefined || record.offset >= state.admittedFrom) return
-    if (this.#isNewer(record, state)) state.admittedFrom = record.offset
-    else this.superseded++
+    const mayBeDeleted = state.latest === null && this.#mayLackTombstone(record)
+    state.mayBeDeleted ||= mayBeDeleted
+    if (mayBeDeleted ? this.#rules.skipsAbsentKeys : !this.#isNewer(record, state)) this.superseded++
+    else state.admittedFrom = record.offset
+  }
+
+  /** An expired tombstone leaves a gap in the offsets that follow the record, or the divergence. */
+  #mayLackTombstone({ offset, timestamp, value }: RecordView): boolean {
+    const hasGap = this.#completeFrom > Math.min(offset, this.#target.divergence ?? 0)
+    return value !== null && hasGap && timestamp < this.#rules.expiredBeforeMs
   }
 
   #isNewer({ offset, timestamp }: RecordView, { latest, copyOffset }: KeyState): boolean {
@@ -175,12 +198,18 @@ export class NewerValues {
       if (first === undefined || first.offset <= this.#position)
         throw nothingFetched(what, { outcome: 'atEnd' })
       this.#position = first.offset
+      this.#completeFrom = first.offset
       return Infinity
     }
     if (fetched.outcome !== 'batches') throw nothingFetched(what, fetched)
     const { bytes } = fetched
     const aborted = new AbortedTransactions(fetched.aborted)
+    let expected = this.#position
     for (const at of batchPositions(bytes)) {
+      const [base, next] = [batch.baseOffset(bytes, at), batch.nextOffset(bytes, at)]
+      if (batch.recordCount(bytes, at) < next - base) this.#completeFrom = next
+      else if (base > expected) this.#completeFrom = base
+      expected = next
       if (aborted.includes(bytes, at) || batch.isControl(bytes, at)) continue
       for (const record of recordsOf(bytes, at, expandedBytesMax)) {
         const state = this.#stateOf(record)

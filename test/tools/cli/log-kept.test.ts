@@ -13,9 +13,10 @@ import { BatchBuilder } from '../../../src/records/records.ts'
 import { NewerValues } from '../../../src/tools/cli/newer-values.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { startProcessCluster } from '../../support/process-cluster.ts'
+import { until } from '../../support/until.ts'
 import { commandsFor, jsonLines, lograft } from './executable.ts'
 
-const cluster = await startProcessCluster({ count: 1 }, t)
+const cluster = await startProcessCluster({ count: 1, settings: { 'log.cleaner.backoff.ms': 100 } }, t)
 const node = cluster.node(1)
 const { run, runWithInput, json } = commandsFor(cluster.bootstrap)
 const valuesOf = async (topic: string) =>
@@ -247,11 +248,38 @@ t.test('a value that is written during a recovery stays', async (t) => {
     headers: [],
   }))
   const target = { topic: 'stock', topicId, partition: 0, divergence: 1 }
-  const newer = await NewerValues.compare(connections, target, () =>
+  const rules = { expiredBeforeMs: 0, skipsAbsentKeys: false }
+  const newer = await NewerValues.compare(connections, target, rules, () =>
     Readable.from([{ records, isLost: true }]),
   )
   t.equal(newer.superseded, 0)
   await send(['a=9'])
   t.equal(await newer.append(client.producer(), records), 1)
   t.equal(await read(), 'a=1 a=9 b=2')
+})
+
+t.test('a key whose tombstone may have expired comes back only on request', async (t) => {
+  const { kept, send, read } = await divergedTopic(t, 'users', ['a=1'], ['a=2', 'b=2'], ['c=1'])
+  await using client = new Client({ bootstrap: cluster.bootstrap })
+  const admin = client.admin()
+  await admin.alterConfigs({ type: 'topic', name: 'users' }, { 'delete.retention.ms': '0' })
+  t.match(await json('log', 'recover', kept, '--dry-run'), [{ records: 2 }], 'no offset is missing yet')
+
+  const eager = { 'segment.bytes': '1024', 'min.cleanable.dirty.ratio': '0' }
+  await admin.alterConfigs({ type: 'topic', name: 'users' }, eager)
+  await send(['a='])
+  await until('the tombstone has expired', async () => {
+    await send(['c', 'c'].map((key) => `${key}=${'x'.repeat(600)}`))
+    return !(await read()).includes('a=')
+  })
+  const words = ['log', 'recover', kept, '--yes']
+  t.match(await lograft([...words, '--bootstrap', cluster.bootstrap]), {
+    code: 2,
+    stderr: /lacks 2 keys.*--absent-keys/,
+  })
+  t.match(await run(...words, '--absent-keys', 'skip', '--dry-run'), { stdout: /Would append 0 records/ })
+  t.match(await run(...words, '--absent-keys', 'skip'), { stdout: /Appended 0 records/ })
+  t.notMatch(await read(), /[ab]=/)
+  t.match(await run(...words, '--absent-keys', 'append'), { stdout: /Appended 2 records/ })
+  t.match(await read(), /a=2 b=2$/)
 })

@@ -29,7 +29,13 @@ import { topicNamesIn } from '../../recovery/topic-names.ts'
 import { type ConfirmFlags, confirm } from '../confirm.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { byteSize, count } from '../format.ts'
-import { type CopiedRecords, NewerValues, type RecoveryTarget, toAppend } from '../newer-values.ts'
+import {
+  type CopiedRecords,
+  NewerValues,
+  type RecoveryTarget,
+  type TombstoneRules,
+  toAppend,
+} from '../newer-values.ts'
 import { offlineWorld } from '../offline-world.ts'
 import { PartitionGaps } from '../partition-gaps.ts'
 import { print, printJson, printMessage, printTable } from '../terminal.ts'
@@ -137,6 +143,7 @@ interface RecoverFlags extends ClientFlags, ConfirmFlags {
   readonly fromOffset?: number
   readonly skipCorrupt?: boolean
   readonly fillGaps?: boolean
+  readonly absentKeys?: 'append' | 'skip'
   readonly dryRun?: boolean
 }
 
@@ -216,12 +223,20 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
   }
   const tombstoneMs = survey.records > 0 ? await tombstoneLifeOf(client, target.name) : null
   const newer =
-    tombstoneMs === null ? null : await NewerValues.compare(cluster, await findTarget(), copiedRecords)
+    tombstoneMs === null
+      ? null
+      : await NewerValues.compare(
+          cluster,
+          await findTarget(),
+          tombstoneRules(copy, tombstoneMs, flags),
+          copiedRecords,
+        )
   let records = survey.records - (newer?.superseded ?? 0)
-  if (newer !== null && newer.absentKeys > 0 && Date.now() - copy.keptAtMs > (tombstoneMs ?? 0))
-    printMessage(
-      `The copy is older than delete.retention.ms, and ${name} lacks ${count(newer.absentKeys, 'key')} of it. ` +
-        'Any that has been deleted since comes back.',
+  if (newer !== null && newer.absentKeys > 0 && flags.absentKeys === undefined)
+    throw new UsageError(
+      `${name} lacks ${count(newer.absentKeys, 'key')} of the copy, which may have been lost, or deleted by tombstones ` +
+        'that have expired. Pass --absent-keys skip, or --absent-keys append, which also brings back the deleted ones. ' +
+        'To read them first, append the copy to a new topic with --topic',
     )
   if (isRecovered)
     printMessage(
@@ -288,6 +303,19 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
     await print(
       `${flags.dryRun === true ? 'Would append' : 'Appended'} ${count(records, 'record')} to ${name}.`,
     )
+}
+
+/** A broker may keep a copy long after the loss, so the timestamps of its records count as well as its own age. */
+function tombstoneRules(
+  { keptAtMs }: KeptCopy,
+  tombstoneMs: number,
+  { absentKeys }: RecoverFlags,
+): TombstoneRules {
+  const horizonMs = Date.now() - tombstoneMs
+  return {
+    expiredBeforeMs: keptAtMs < horizonMs ? Infinity : horizonMs,
+    skipsAbsentKeys: absentKeys === 'skip',
+  }
 }
 
 /** Returns `delete.retention.ms` of a compacted topic, and null for any other. */

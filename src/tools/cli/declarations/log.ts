@@ -1,5 +1,5 @@
 /** Declares `lograft log`. */
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import * as values from '../option-values.ts'
 import { addClientFlags } from './client-flags.ts'
 
@@ -37,6 +37,12 @@ function addKeptCopies(log: Command): void {
       values.integer('An offset', 0, Number.MAX_SAFE_INTEGER),
     )
     .option('--fill-gaps', 'also append records that a repair gave up or compaction removed')
+    .addOption(
+      new Option(
+        '--absent-keys <ACTION>',
+        'what to do with keys that a compacted topic lacks, if their tombstones may have expired',
+      ).choices(['append', 'skip']),
+    )
     .option('--skip-corrupt', 'leave out corrupt batches, instead of failing')
     .option('--dry-run', 'only count the records')
     .option('-y, --yes', 'do not ask for confirmation')
