@@ -14,3 +14,12 @@ t.test('a copy continues across a gap under a new leader only if the topic was a
     for (const is of [false, true]) t.equal(isEquallyCompacted(copy, logOf(2, is)), was && is)
   }
 })
+
+t.test('a copy of a tiered topic does not continue if the log shows a compaction since', async (t) => {
+  const copy = emptyCopy({ topic: 'orders', topicId: 'id', index: 0 }, logOf(1, true))
+  t.ok(
+    isEquallyCompacted(copy, { ...logOf(1, true), cleanOffset: 3, uploadedEnd: 6 }),
+    'its local start has moved',
+  )
+  t.notOk(isEquallyCompacted(copy, { ...logOf(1, true), cleanOffset: 6, uploadedEnd: 3 }))
+})

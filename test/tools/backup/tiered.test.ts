@@ -9,7 +9,7 @@ import { batchIdentity, isSameBatch } from '../../../src/tools/backup/create/cop
 import { verifyBackups } from '../../../src/tools/backup/verify.ts'
 import { until } from '../../support/until.ts'
 import { newStore, objectsOf, retentionOf, tiered, untilUploaded, withStore } from '../tiered-site.ts'
-import { backupPath, boundsOf, consume, Site, send, values } from './site.ts'
+import { backupPath, boundsOf, consume, type Running, Site, send, values } from './site.ts'
 
 const referring = { includeRemote: false }
 
@@ -260,4 +260,30 @@ t.test('expired objects stop a restore only if the backup was given a lifetime',
   t.match(site.warnings, [/offsets 0 to 2 of orders-0/])
   store.objects.delete(second)
   await t.rejects(restore(2), /offsets 3 to 5 of orders-0/, 'a retained object always does')
+})
+
+t.test('a key stays deleted if its topic was compacted between two times of tiering', async (t) => {
+  const store = newStore()
+  const configs = { ...tiered, 'local.retention.bytes': '-2', 'delete.retention.ms': '0' }
+  const settings = { 'log.cleaner.backoff.ms': 20 }
+  const site = await Site.start(t, withStore(store, { topics: [{ name: 'orders', configs }], settings }))
+  const alter = (set: Record<string, string>) =>
+    site.client.admin().alterConfigs({ type: 'topic', name: 'orders' }, set)
+  const hasKey = async (running: Running) =>
+    (await consume(running, 'orders')).some((one) => / gone=/.test(one))
+  await send(site, 'orders', ['gone', 'stays'])
+  await site.backup()
+
+  await alter({ 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' })
+  await alter({ 'cleanup.policy': 'compact', 'min.cleanable.dirty.ratio': '0' })
+  await site.client.producer().send({ topic: 'orders', key: 'gone', value: null })
+  await until('the tombstone has expired', async () => {
+    await send(site, 'orders', values('a', 3))
+    return !(await hasKey(site))
+  })
+  await alter({ 'cleanup.policy': 'delete', 'remote.storage.enable': 'true', 'local.retention.bytes': '1' })
+  await alter({ 'delete.retention.ms': '60000' })
+  await untilUploaded(site, store, 'orders')
+  await site.backup()
+  t.notOk(await hasKey(await site.restored()))
 })

@@ -57,7 +57,9 @@ function isWasteful(copy: PartitionCopy, log: LogDescription): boolean {
 /** Whether no round of compaction can have removed a tombstone or marker for a record that the copy has. */
 export function isEquallyCompacted({ compaction }: PartitionCopy, log: LogDescription): boolean {
   // A tiered topic is not compacted, whoever leads it. Its gaps come from a migration or a repair.
-  if (compaction.isTiered && log.isTiered) return true
+  // Without compaction, the clean offset is the local log start, which the uploads have passed.
+  const showsCompaction = log.cleanOffset > Math.max(log.uploadedEnd, compaction.cleanOffset)
+  if (compaction.isTiered && log.isTiered && !showsCompaction) return true
   return compaction.leaderEpoch === log.leaderEpoch && compaction.cleanOffset === log.cleanOffset
 }
 

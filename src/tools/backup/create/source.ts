@@ -36,6 +36,7 @@ export interface LogDescription extends DescribedLog {
   readonly uploadedEnd: number
   /** Whether the records to copy begin with those of a different topic, from which this one was restored. */
   readonly isRestored: boolean
+  /** Whether the topic is tiered, and its configs show no sign that it has ever stopped being so. */
   readonly isTiered: boolean
 }
 
@@ -81,6 +82,11 @@ export function logsOf({ topics }: Readonly<ClusterState>): SourcePartition[] {
 
 export function incompleteTopics({ topics }: Readonly<ClusterState>): string[] {
   return [...topics.all()].flatMap(({ name, configs }) => (configs.get(restoreSourceConfig) ? name : []))
+}
+
+/** Turning tiering off requires `remote.log.delete.on.disable`, which turning it on again leaves set. */
+function staysTiered(configs: ReadonlyMap<string, string>): boolean {
+  return isTiered(configs) && configs.get('remote.log.delete.on.disable') !== 'true'
 }
 
 export function sourcePartitions({ topics }: Pick<ClusterState, 'topics'>, topic: string): SourcePartition[] {
@@ -169,7 +175,12 @@ export class Source {
         const row = response.partitions[at] as DescribedLog
         check(row, `partition ${nameOf(partition)}`)
         const configs = this.exported.state.topics.byId(partition.topicId)?.configs ?? new Map()
-        const log = { ...row, uploadedEnd: row.startOffset, isRestored: false, isTiered: isTiered(configs) }
+        const log = {
+          ...row,
+          uploadedEnd: row.startOffset,
+          isRestored: false,
+          isTiered: staysTiered(configs),
+        }
         described.set(
           partition,
           this.#options.includeRemote === false
