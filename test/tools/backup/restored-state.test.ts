@@ -23,3 +23,8 @@ t.test('a restored topic grows if it had three replicas, or was meant to', async
   t.equal(restoredSource([1], 'chosen'), 'chosen')
   t.equal(restoredSource([1]), undefined)
 })
+
+t.test('a restored topic that had two replicas does not count as having chosen one', async (t) => {
+  t.equal(restoredSource([1, 2], 'chosen'), undefined)
+  t.equal(restoredSource([1, 2], 'default'), 'default')
+})

@@ -7,6 +7,7 @@ import {
   emptyClusterState,
   fullFactor,
   intendedReplicas,
+  type Topic,
 } from '../../../machines/cluster/state.ts'
 import { newModernGroup } from '../../../machines/groups/modern/group.ts'
 import { emptyGroupsState, type GroupsState, newestMs } from '../../../machines/groups/state.ts'
@@ -38,15 +39,15 @@ export function restoredCluster(old: Readonly<ClusterState>, target: NewCluster)
     nextProducerId: old.nextProducerId + target.skippedProducerIds,
   }
   const untiered = new Set(target.untieredTopics)
-  for (const topic of old.topics.all()) {
+  for (const original of old.topics.all()) {
+    const { factorSource: _, ...topic } = original
     const configs = portable(topic.configs)
     if (untiered.has(topic.name)) configs.delete('remote.storage.enable')
     const placements = topic.placements.map(() => [target.nodeId])
     state.topics.add({
       ...topic,
       placements,
-      // Nobody has chosen one replica for a topic that had three or more.
-      ...(intendedReplicas(topic, 0).length >= fullFactor && { factorSource: 'default' }),
+      ...restoredFactorSource(original),
       configs,
       reassignments: new Map(),
       histories: new Map(),
@@ -54,6 +55,14 @@ export function restoredCluster(old: Readonly<ClusterState>, target: NewCluster)
   }
   for (const [broker, configs] of old.brokerConfigs) state.brokerConfigs.set(broker, portable(configs))
   return state
+}
+
+/** Nobody has chosen one replica for a topic that had more. With three it grows again, and with two the status names it. */
+function restoredFactorSource(topic: Topic): Pick<Topic, 'factorSource'> {
+  const { factorSource } = topic
+  const factor = intendedReplicas(topic, 0).length
+  if (factor >= fullFactor || factorSource === 'default') return { factorSource: 'default' }
+  return factor === 1 && factorSource !== undefined ? { factorSource } : {}
 }
 
 /** The tiered topics, except those whose incomplete restore from the object store can only continue with tiering. */
