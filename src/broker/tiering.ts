@@ -80,6 +80,7 @@ export function tieredCluster(options: TieringOptions): TieredCluster {
     catchUp: () => commands.catchUp(),
     hasTopic: (topicId) => image.topics.byId(topicId) !== undefined,
     wasTiered: (topicId) => image.formerlyTiered.has(topicId),
+    recordsWaits: () => isEnabled(image, 'recordedWaits'),
     isController,
     expectsObjects: (topicId, index) => {
       const topic = image.topics.byId(topicId)

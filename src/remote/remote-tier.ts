@@ -43,7 +43,10 @@ export interface RemoteTierOptions {
 
 /** The cluster, once the broker has joined it. */
 export interface TieredCluster
-  extends Pick<UploadContext, 'clusterId' | 'catchUp' | 'hasTopic' | 'snapshots' | 'wasTiered'> {
+  extends Pick<
+    UploadContext,
+    'clusterId' | 'catchUp' | 'hasTopic' | 'recordsWaits' | 'snapshots' | 'wasTiered'
+  > {
   /** The open partitions; none while the feature level does not allow tiering. */
   partitions(): Iterable<TieredPartition>
   readonly isController: () => boolean
@@ -146,6 +149,7 @@ export class RemoteTier {
       snapshots: cluster.snapshots,
       totals: this.#totals,
       deleteDelayMs: () => this.#deleteDelayMs,
+      recordsWaits: () => cluster.recordsWaits(),
       hasTopic: (topicId) => cluster.hasTopic(topicId),
       catchUp: () => cluster.catchUp(),
       wasTiered: (topicId) => cluster.wasTiered(topicId),

@@ -103,6 +103,8 @@ export const featureLevels = {
   keylessRecords: 10,
   /** The file `marker-bytes`, which tells how much of a compacted log consists of transaction markers. */
   markerBytes: 10,
+  /** The object store records how long the objects of a deleted topic, or of ended tiering, have waited for deletion. */
+  recordedWaits: 10,
 } as const
 
 export type Feature = keyof typeof featureLevels

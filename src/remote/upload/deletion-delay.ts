@@ -8,7 +8,7 @@ import type { SavedWait } from '../manifest-copy.ts'
 import { DeleteWait } from './expiries.ts'
 import type { UploadContext } from './tiered-partition.ts'
 
-type DelayContext = Pick<UploadContext, 'store' | 'world' | 'clusterId' | 'deleteDelayMs'>
+type DelayContext = Pick<UploadContext, 'store' | 'world' | 'clusterId' | 'deleteDelayMs' | 'recordsWaits'>
 
 export const isDelayRecord = (key: string): boolean => parseRecord(key) !== null
 
@@ -48,12 +48,16 @@ export class DeletionDelay {
     this.#wait ??= await this.#load()
     const { step, saved } = this.#wait
     if (step === null) return false
-    const key = `${this.#prefix}${Math.max(0, saved.atMs)}-${saved.waitedMs}`
+    if (this.#context.recordsWaits()) await this.#record(saved)
+    this.#savedStep = step
+    return true
+  }
+
+  async #record({ atMs, waitedMs }: SavedWait): Promise<void> {
+    const key = `${this.#prefix}${Math.max(0, atMs)}-${waitedMs}`
     const earlier = (await this.#records()).filter((one) => one !== key)
     await this.#context.store.put(key, [Buffer.from('\n')])
     await this.#remove(earlier)
-    this.#savedStep = step
-    return true
   }
 
   async #load(): Promise<DeleteWait> {

@@ -165,11 +165,22 @@ export class OwnHistory {
       await this.#begin(found)
     this.#own = found.filter((one) => this.#hasWritten(one))
     this.#others = found.filter((one) => !this.#own.includes(one))
-    const dropped = this.#own.at(-1)?.copy?.writer?.dropped
-    if (dropped !== undefined) this.#dropped.resume(dropped)
+    this.#resumeDropped()
     this.#needsListing = false
     this.#listedMs = this.#context.world.clock.monotonic()
     this.#compareOthers(before)
+  }
+
+  /**
+   * Continues a predecessor's wait. One that could not record it has left only the empty copy, which an ended history
+   * otherwise has only beside others, so the wait begins again.
+   */
+  #resumeDropped(): void {
+    const copy = this.#own.at(-1)?.copy
+    const isUnexplained = this.#hasEnded && (this.#others.length === 0 || !this.#context.recordsWaits())
+    if (copy?.writer?.dropped !== undefined) this.#dropped.resume(copy.writer.dropped)
+    else if (copy && isUnexplained && copy.writer?.id !== this.#writerId)
+      this.#dropped.resume({ atMs: this.#context.world.clock.now(), waitedMs: 0 })
   }
 
   /** Calls `verify`, unless that has only just happened. @throws Faulted, Refused */
@@ -331,7 +342,8 @@ export class OwnHistory {
       this.#dropped.begin()
     }
     const source = this.#source
-    const dropped = this.#dropped.isRunning && { dropped: this.#dropped.saved }
+    const dropped = this.#dropped.isRunning &&
+      this.#context.recordsWaits() && { dropped: this.#dropped.saved }
     const writer = { history, id: this.#writerId, ...expiries, ...dropped }
     const topic = { topicName, partitions: placements.length, configs: Object.fromEntries(configs) }
     const copy = { ...this.#name, ...topic, manifest, writer }

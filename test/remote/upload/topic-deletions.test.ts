@@ -33,7 +33,16 @@ t.test('a topic is forgotten when its prefix has stayed empty for ten minutes', 
   const totals = { uploadedBytes: 0, uploadedObjects: 0, removedObjects: 0 }
   const pending = new Set([id])
   const deletions = new TopicDeletions(
-    { store, world, totals, clusterId: 'ours', noticeMs: 1000, deleteDelayMs: () => 0, onEvent() {} },
+    {
+      store,
+      world,
+      totals,
+      clusterId: 'ours',
+      noticeMs: 1000,
+      deleteDelayMs: () => 0,
+      recordsWaits: () => true,
+      onEvent() {},
+    },
     { pending: () => [...pending], forget: async (topicId) => void pending.delete(topicId) },
   )
   const pass = async (minutes: number): Promise<void> => {
@@ -71,6 +80,7 @@ function delayedDeletion() {
         clusterId: 'ours',
         noticeMs: 1000,
         deleteDelayMs: () => 19_200_000,
+        recordsWaits: () => true,
         onEvent() {},
       },
       { pending: () => [...pending], forget: async (topicId) => void pending.delete(topicId) },
