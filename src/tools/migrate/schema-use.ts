@@ -1,10 +1,12 @@
 /**
  * Finds the topics whose records name schemas, for a run that was told neither to copy the schemas nor to leave them out.
  * The target's registry would give their ids to other schemas. It reads samples, because records are copied without
- * being decompressed, and a later run copies none of them.
+ * being decompressed, and a later run copies none of them. A topic that has a subject in the registry is read until the
+ * first such record.
  */
 import type { TopicPartition } from '../../../client/client.ts'
 import {
+  Admin,
   type Cluster,
   fetchPartition,
   framingOf,
@@ -17,7 +19,7 @@ import type { RecordView } from '../../records/record.ts'
 import { readRecords } from '../../records/records.ts'
 import { forEachResource, problemWith, type Remark } from './findings.ts'
 import { committedBatches, decompressedBytesMax } from './records/committed-batches.ts'
-import type { Side } from './side.ts'
+import { nullOn, type Side } from './side.ts'
 import type { TopicPair } from './topics.ts'
 
 type Sampled = Pick<RecordView, 'key' | 'value' | 'headers'>
@@ -25,6 +27,7 @@ type Sampled = Pick<RecordView, 'key' | 'value' | 'headers'>
 /** Each partition is read at this many places, the last of which is near its end. */
 const samples = 4
 const sampleBytes = 64 * 1024
+const scanBytes = 1024 * 1024
 /** The last offsets may be transaction markers. */
 const tailOffsets = 8
 const longBytes = 8
@@ -85,12 +88,18 @@ export class SchemaUse {
     this.#topics = new Map(topics.map(({ key, state }) => [key, state]))
     const all = topics.flatMap(({ places }) => places)
     const [starts, ends] = [await this.#offsetsAt(all, 'beginning'), await this.#offsetsAt(all, 'end')]
-    const hasRegistry = all.length > 0 && (await this.#mayHaveRegistry())
+    const registry = all.length > 0 ? await this.#findRegistry() : null
+    const hasRegistry = registry !== null
+    const hasRecords = [...ends].some(([name, end]) => end > (starts.get(name) ?? 0))
+    const registered =
+      registry?.topicId && hasRecords ? await this.#topicsWithSubjects(registry.topicId) : null
     return await forEachResource(topics, async ({ state, places, ...topic }) => {
       for (const place of places) {
         const [start = 0, end = 0] = [starts, ends].map((offsets) => offsets.get(partitionName(place)))
         if (state.isFound || start >= end) continue
-        state.isFound = await this.#sample(place, start, end, hasRegistry)
+        state.isFound = registered?.has(topic.name)
+          ? await this.#scan(place, start, end, (records) => namesSchemas(records, true))
+          : await this.#sample(place, start, end, hasRegistry)
         state.sampled.add(place.partition)
       }
       return state.isFound ? [problemWith(topic, lacksSchemas)] : []
@@ -103,21 +112,59 @@ export class SchemaUse {
     return new Map(rows.map((row) => [partitionName(row), row.offset]))
   }
 
-  /** An ACL may hide the registry's topic. */
-  async #mayHaveRegistry(): Promise<boolean> {
-    const { errors } = await this.#source.callCluster('Describe on the topics', (cluster) =>
+  /** Returns the registry's topic, without an id if an ACL may hide it; null if there is none. */
+  async #findRegistry(): Promise<{ topicId: string | undefined } | null> {
+    const { topics, errors } = await this.#source.callCluster('Describe on the topics', (cluster) =>
       cluster.retry('the topic of the registry', () => cluster.metadata.fetch([schemasTopicName], false)),
     )
-    return errors.get(schemasTopicName) !== 'UNKNOWN_TOPIC_OR_PARTITION'
+    if (errors.get(schemasTopicName) === 'UNKNOWN_TOPIC_OR_PARTITION') return null
+    return { topicId: topics.get(schemasTopicName)?.topicId }
+  }
+
+  /** The topics after which subjects are named, as serializers do by default; none if the user may not read them. */
+  async #topicsWithSubjects(topicId: string): Promise<Set<string>> {
+    const place = { topic: schemasTopicName, topicId, partition: 0 }
+    const names = new Set<string>()
+    const collect = (records: readonly Sampled[]): boolean => {
+      for (const { key } of records) {
+        const [, name] = /"subject":"([\w.-]+)-(?:key|value)"/.exec(String(key)) ?? []
+        if (name !== undefined) names.add(name)
+      }
+      return false
+    }
+    const read = async (): Promise<boolean> => {
+      const [start = 0] = (await this.#offsetsAt([place], 'beginning')).values()
+      const [end = 0] = (await this.#offsetsAt([place], 'end')).values()
+      return await this.#scan(place, start, end, collect)
+    }
+    await nullOn(['TOPIC_AUTHORIZATION_FAILED'], read())
+    return names
+  }
+
+  /** Reads all records until `finds` accepts some, and returns whether it has. */
+  async #scan(
+    place: Place,
+    start: number,
+    end: number,
+    finds: (records: Sampled[]) => boolean,
+  ): Promise<boolean> {
+    for (let offset = start; offset < end; ) {
+      const { records, nextOffset } = await this.#read({ ...place, offset }, scanBytes)
+      if (finds(records)) return true
+      offset = nextOffset
+    }
+    return false
+  }
+
+  #read(place: Place & { readonly offset: number }, bytesMax: number): ReturnType<typeof readSample> {
+    return this.#source.callCluster('Read on the topic', (cluster) => readSample(cluster, place, bytesMax))
   }
 
   async #sample(place: Place, start: number, end: number, hasRegistry: boolean): Promise<boolean> {
     const span = Math.max(0, end - tailOffsets - start)
     for (let sample = 0, next = start; sample < samples + tailOffsets && next < end; sample++) {
       const offset = Math.max(next, start + Math.floor(span * Math.min(1, sample / (samples - 1))))
-      const { records, nextOffset } = await this.#source.callCluster('Read on the topic', (cluster) =>
-        readSample(cluster, { ...place, offset }),
-      )
+      const { records, nextOffset } = await this.#read({ ...place, offset }, sampleBytes)
       if (namesSchemas(records, hasRegistry)) return true
       next = nextOffset
     }
@@ -129,16 +176,24 @@ export class SchemaUse {
 function readSample(
   cluster: Cluster,
   place: Place & { readonly offset: number },
+  bytesMax: number,
 ): Promise<{ records: Sampled[]; nextOffset: number }> {
   const what = `partition ${partitionName(place)}`
-  const nothing = { records: [], nextOffset: place.offset + 1 }
   return cluster.retry(what, async () => {
     const fetched = await fetchPartition(cluster, {
       ...place,
-      bytesMax: sampleBytes,
+      bytesMax,
       isolation: 'read_uncommitted',
     })
-    if (fetched.outcome === 'atEnd' || fetched.outcome === 'outOfRange') return nothing
+    if (fetched.outcome === 'atEnd') return { records: [], nextOffset: Infinity }
+    if (fetched.outcome === 'outOfRange') {
+      const { topic, partition, offset } = place
+      const [first] = await new Admin(cluster).listOffsets([{ topic, partition, at: 'beginning' }])
+      return {
+        records: [],
+        nextOffset: first !== undefined && first.offset > offset ? first.offset : Infinity,
+      }
+    }
     if (fetched.outcome !== 'batches') throw nothingFetched(what, fetched)
     try {
       const { batches, nextOffset } = committedBatches(fetched.bytes, place.offset, [])
@@ -148,7 +203,7 @@ function readSample(
       return { records, nextOffset }
     } catch (error) {
       // The copy reports damaged records.
-      if (error instanceof Refused) return nothing
+      if (error instanceof Refused) return { records: [], nextOffset: fetched.nextOffset }
       throw error
     }
   })

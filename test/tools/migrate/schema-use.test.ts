@@ -36,6 +36,22 @@ t.test('every run reports records without their schemas, unless it is told to le
   t.notMatch(await migrate(sides, { omitsSchemas: true }), 'problem')
 })
 
+t.test('a single record with a schema is found anywhere in a topic that has a subject', async (t) => {
+  const sides = await startSides(t)
+  await sides.source.admin.createTopics([{ name: '_schemas', configs: { 'cleanup.policy': 'compact' } }])
+  const producer = sides.source.client.producer({ compression: 'none' })
+  const key = JSON.stringify({ keytype: 'SCHEMA', subject: `${topic}-value`, version: 1, magic: 1 })
+  await producer.send({ topic: '_schemas', key, value: '{}' })
+  const sendPlain = async (count: number): Promise<void> => {
+    for (let n = 0; n < count; n++) await producer.send({ topic, partition: 0, value: 'x'.repeat(40_000) })
+  }
+  await sendPlain(6)
+  t.notMatch(await migrate(sides), 'problem', 'a subject alone is no problem')
+  await producer.send({ topic, partition: 0, value: hex(framed) })
+  await sendPlain(40)
+  t.match(await migrate(sides), problem)
+})
+
 t.test('a running copy reports the first records with schemas', async (t) => {
   const sides = await startSides(t)
   const { output } = follow(t, sides)
