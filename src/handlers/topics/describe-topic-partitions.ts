@@ -12,7 +12,7 @@ import { handler, type RequestContext } from '../handler.ts'
 import { partitionState } from '../partition-state.ts'
 import { operationsOmitted, topicOperations } from '../security/authorized-operations.ts'
 import { describeTopicPartitionsAccess } from './access.ts'
-import { whenTopicsReady } from './topic-readiness.ts'
+import { admitDescription, whenTopicsReady } from './topic-readiness.ts'
 
 type Request = RequestOf<typeof DescribeTopicPartitions>
 type Row = ResponseInput<typeof DescribeTopicPartitions>['topics'][number]
@@ -27,6 +27,7 @@ export const describeTopicPartitionsHandler = handler(
       return { topics: topics.map(({ name }) => missing(name, 'INVALID_REQUEST', operationsOmitted)) }
     }
     await whenTopicsReady(broker, topics.length === 0 ? null : topics.map(({ name }) => name))
+    await admitDescription(broker, broker.image.topics.partitions)
     return page(context, request, namesFrom(context, request))
   },
 )

@@ -5,6 +5,7 @@
 
 import { type ErrorName, errorCode } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
+import { sumOf } from '../../base/sum.ts'
 import { zeroUuid } from '../../base/uuid.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { defaultTopic, reservedNameRefusal } from '../../broker/controller/new-topic.ts'
@@ -21,7 +22,7 @@ import { distinct, mapBounded } from '../request-parts.ts'
 import { clusterOperations, operationsOmitted, topicOperations } from '../security/authorized-operations.ts'
 import { isRequestedById, metadataAccess } from './access.ts'
 import { isRefusedTopic } from './refused-topics.ts'
-import { whenTopicsReady } from './topic-readiness.ts'
+import { admitDescription, whenTopicsReady } from './topic-readiness.ts'
 
 type Request = RequestOf<typeof Metadata>
 type Response = ResponseInput<typeof Metadata>
@@ -40,9 +41,21 @@ export const metadataHandler = handler(
     const requested = distinct(request.topics ?? [], ({ name, topicId }) => `${topicId} ${name}`)
     const named = requested.map(({ part }) => part)
     await whenTopicsReady(broker, isForAll ? null : namesOf(broker, named))
+    const fallbacks = await mapBounded(named, async (topic) => ({
+      topic,
+      row: await maybeCreate(topic, request, context),
+    }))
+    const partitions = isForAll
+      ? broker.image.topics.partitions
+      : sumOf(named, (topic) => find(topic, context)?.placements.length ?? 0)
+    await admitDescription(broker, partitions)
     const topics = isForAll
       ? [...broker.image.topics.all()].map((topic) => describe(context, topic, operations))
-      : await mapBounded(named, (topic) => findOrCreate(topic, request, context, operations))
+      : fallbacks.map(({ topic, row }) => {
+          // Look the topic up even after a refusal, because another request may have created it first.
+          const found = find(topic, context)
+          return found === undefined ? row : describe(context, found, operations)
+        })
     return {
       brokers: brokersOf(context, isForAll ? 'all topics' : named.length > 0 ? 'named topics' : 'no topics'),
       clusterId: broker.clusterId,
@@ -64,34 +77,31 @@ function isForAllTopics(request: Request, context: RequestContext): boolean {
   return request.topics === null || (context.version === 0 && request.topics.length === 0)
 }
 
-async function findOrCreate(
+function find(requested: RequestedTopic, context: RequestContext): Topic | undefined {
+  const { topics } = context.broker.image
+  if (isRequestedById(requested, context)) return topics.byId(requested.topicId)
+  return requested.name === null ? undefined : topics.byName(requested.name)
+}
+
+/** Creates a missing topic if that is allowed, and returns the row that applies if the topic is still missing then. */
+async function maybeCreate(
   requested: RequestedTopic,
   request: Request,
   context: RequestContext,
-  operations: OperationsOf,
 ): Promise<TopicResponse> {
   const { broker, version } = context
-  const { topics } = broker.image
-  if (isRequestedById(requested, context)) {
-    const topic = topics.byId(requested.topicId)
-    if (topic !== undefined) return describe(context, topic, operations)
-    return missing(null, requested.topicId, 'UNKNOWN_TOPIC_ID')
-  }
-  if (requested.name === null) return missing(version >= 12 ? null : '', requested.topicId, 'INVALID_REQUEST')
-  const known = topics.byName(requested.name)
-  if (known !== undefined) return describe(context, known, operations)
-  if (topicNameFault(requested.name) !== null)
-    return missing(requested.name, zeroUuid, 'INVALID_TOPIC_EXCEPTION')
+  const { name, topicId } = requested
+  if (isRequestedById(requested, context)) return missing(null, topicId, 'UNKNOWN_TOPIC_ID')
+  if (name === null) return missing(version >= 12 ? null : '', topicId, 'INVALID_REQUEST')
+  const unknown = missing(name, zeroUuid, 'UNKNOWN_TOPIC_OR_PARTITION')
+  if (broker.image.topics.byName(name) !== undefined) return unknown
+  if (topicNameFault(name) !== null) return missing(name, zeroUuid, 'INVALID_TOPIC_EXCEPTION')
   const mayCreate = request.allowAutoTopicCreation && broker.settings.get('auto.create.topics.enable')
-  if (!mayCreate || reservedNameRefusal(requested.name) !== null || isRefusedTopic(context, requested.name))
-    return missing(requested.name, zeroUuid, 'UNKNOWN_TOPIC_OR_PARTITION')
-  if (context.permissions?.check(onTopicOrCluster('Create', requested.name)) === false)
-    return missing(requested.name, zeroUuid, 'TOPIC_AUTHORIZATION_FAILED')
-  const refused = await create(context, requested.name)
-  // Look the topic up even after a refusal, because another request may have created it first.
-  const created = topics.byName(requested.name)
-  if (created !== undefined) return describe(context, created, operations)
-  return missing(requested.name, zeroUuid, refused?.code ?? 'UNKNOWN_TOPIC_OR_PARTITION')
+  if (!mayCreate || reservedNameRefusal(name) !== null || isRefusedTopic(context, name)) return unknown
+  if (context.permissions?.check(onTopicOrCluster('Create', name)) === false)
+    return missing(name, zeroUuid, 'TOPIC_AUTHORIZATION_FAILED')
+  const refused = await create(context, name)
+  return refused === null ? unknown : missing(name, zeroUuid, refused.code)
 }
 
 /**

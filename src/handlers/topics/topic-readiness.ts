@@ -18,3 +18,14 @@ export async function whenTopicsReady(broker: Broker, names: readonly string[] |
   if (beginning.length === 0) return
   await withTimeout(broker.world.clock, Promise.all(beginning), leadersWaitMs, () => {})
 }
+
+/** The rows of this many partitions take about as much heap as a connection. */
+const negligiblePartitions = 32
+
+/**
+ * Resolves when a response with this many partitions may be built. Requests that have waited for the same topic would
+ * otherwise all build theirs before the first is encoded, and exhaust the heap. Await nothing else after it.
+ */
+export async function admitDescription({ loopBudget }: Broker, partitions: number): Promise<void> {
+  if (partitions > negligiblePartitions) await loopBudget.admit()
+}

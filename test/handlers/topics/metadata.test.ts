@@ -2,6 +2,7 @@
 import t from 'tap'
 import { Metadata } from '../../../src/protocol/apis/metadata.ts'
 import { zeroUuid } from '../../../src/protocol/notation.ts'
+import { startHandlers } from '../fixture.ts'
 import { outcome, startNode, unknownId } from '../node-fixture.ts'
 
 const { node, base } = await startNode(t)
@@ -48,4 +49,24 @@ t.test('Metadata', async (t) => {
   ])
   t.match((await node.metadata(['..'], true)).topics, [{ errorCode: 17, partitions: [] }])
   t.match((await node.metadata(['__consumer_offsets'], false)).topics, [{ errorCode: 3, isInternal: true }])
+})
+
+t.test('requests that have waited for a new topic do not all hold their responses at once', async (t) => {
+  for (const topics of [null, [{ name: 'wide', topicId: zeroUuid }]]) {
+    const { broker, ask } = startHandlers()
+    const placements = Array.from({ length: 100 }, () => [2])
+    const maps = { configs: new Map(), reassignments: new Map(), histories: new Map() }
+    broker.image.topics.add({ name: 'wide', id: unknownId, placements, ...maps })
+    const creation = new Promise((resolve) => setImmediate(resolve))
+    const steps: string[] = []
+    Object.assign(broker, {
+      controller: { underWay: () => creation, beginning: () => undefined },
+      partition: (id: string, index: number) => {
+        if (id === unknownId && index === 0) steps.push('built')
+      },
+    })
+    const request = { topics, allowAutoTopicCreation: false, includeTopicAuthorizedOperations: false }
+    await Promise.all([1, 2].map(() => ask(Metadata, 12, request).then(() => steps.push('encoded'))))
+    t.strictSame(steps, ['built', 'encoded', 'built', 'encoded'])
+  }
 })
