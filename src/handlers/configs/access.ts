@@ -7,7 +7,7 @@ import { ListConfigResources } from '../../protocol/apis/list-config-resources.t
 import { accessTo, type GuardContext } from '../access.ts'
 import type { ErrorFields } from '../request-parts.ts'
 import { resourceType } from './config-resource.ts'
-import { directsDeadLetters, toDirectDeadLetters } from './dead-letter-access.ts'
+import { affectsDeadLetters, toDirectDeadLetters } from './dead-letter-access.ts'
 import { type TopicConfigChange, toConfigureTopic } from './topic-config-access.ts'
 
 interface Resource {
@@ -19,6 +19,9 @@ function onResource(operation: AclOperation, { resourceType: type, resourceName 
   if (type === resourceType.topic) return onTopic(operation, resourceName)
   return type === resourceType.group ? onGroup(operation, resourceName) : onCluster(operation)
 }
+
+const replacing = { isIncremental: false }
+const incremental = { isIncremental: true }
 
 const toAlter = (resource: Resource) => onResource('AlterConfigs', resource)
 const toConfigure =
@@ -42,10 +45,10 @@ export const describeConfigsAccess = accessTo(DescribeConfigs).each(
 
 export const alterConfigsAccess = accessTo(AlterConfigs)
   .each('resources', 'responses', toAlter, refused)
-  .each('resources', 'responses', toConfigure({ isIncremental: false }), refused)
+  .each('resources', 'responses', toConfigure(replacing), refused)
   .guardedBy((request, context, next) => {
-    if (!request.resources.some(directsDeadLetters)) return next(request)
-    return toDirectDeadLetters(request.resources, context).then((needed) =>
+    if (!request.resources.some((resource) => affectsDeadLetters(resource, replacing))) return next(request)
+    return toDirectDeadLetters(request.resources, replacing, context).then((needed) =>
       accessTo(AlterConfigs)
         .each('resources', 'responses', (resource) => needed.get(resource) ?? null, refused)
         .guard(request, context, next),
@@ -54,10 +57,10 @@ export const alterConfigsAccess = accessTo(AlterConfigs)
 
 export const incrementalAlterConfigsAccess = accessTo(IncrementalAlterConfigs)
   .each('resources', 'responses', toAlter, refused)
-  .each('resources', 'responses', toConfigure({ isIncremental: true }), refused)
+  .each('resources', 'responses', toConfigure(incremental), refused)
   .guardedBy((request, context, next) => {
-    if (!request.resources.some(directsDeadLetters)) return next(request)
-    return toDirectDeadLetters(request.resources, context).then((needed) =>
+    if (!request.resources.some((resource) => affectsDeadLetters(resource, incremental))) return next(request)
+    return toDirectDeadLetters(request.resources, incremental, context).then((needed) =>
       accessTo(IncrementalAlterConfigs)
         .each('resources', 'responses', (resource) => needed.get(resource) ?? null, refused)
         .guard(request, context, next),

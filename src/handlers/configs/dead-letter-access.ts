@@ -1,6 +1,6 @@
 /**
  * The extra permissions for a group's dead-letter configs. Brokers copy failed jobs without checking ACLs, so whoever
- * directs the copies must be allowed to make them.
+ * directs the copies must be allowed to make them, and whoever stops them must be allowed to discard the jobs.
  */
 import { Refused } from '../../base/errors.ts'
 import type { Broker } from '../../broker/broker.ts'
@@ -20,30 +20,41 @@ interface Change extends Pick<TopicConfigChange, 'configs'> {
   readonly resourceName: string
 }
 
-/** The value that a change gives a config; '' if it gives none. */
-function newValueOf({ configs }: Change, name: string): string {
-  const config = configs.find((one) => one.name === name && one.configOperation !== configOperation.delete)
-  return config?.value?.trim() ?? ''
+type Mode = Pick<TopicConfigChange, 'isIncremental'>
+
+const deadLetterConfigs = [deadLetterTopicConfig, copyRecordConfig]
+
+/** The value of a config after the change; '' if it has none then. */
+function valueAfter(
+  { configs }: Change,
+  name: string,
+  kept: ReadonlyMap<string, string> | undefined,
+): string {
+  const config = configs.find((one) => one.name === name)
+  if (config === undefined) return kept?.get(name) ?? ''
+  return config.configOperation === configOperation.delete ? '' : (config.value?.trim() ?? '')
 }
 
-export function directsDeadLetters(change: Change): boolean {
+/** A change that is not incremental removes the configs that it omits. */
+export function affectsDeadLetters(change: Change, { isIncremental }: Mode): boolean {
   return (
     change.resourceType === resourceType.group &&
-    [deadLetterTopicConfig, copyRecordConfig].some((name) => newValueOf(change, name) !== '')
+    (!isIncremental || change.configs.some(({ name }) => deadLetterConfigs.includes(name)))
   )
 }
 
 /** Returns what each change requires. The groups are looked up one by one, because each query lists all topics. */
 export async function toDirectDeadLetters(
   changes: readonly Change[],
+  mode: Mode,
   context: GuardContext,
 ): Promise<ReadonlyMap<Change, Requirement>> {
   const requirements = new Map<Change, Requirement>()
-  for (const change of changes.filter(directsDeadLetters)) {
+  for (const change of changes.filter((one) => affectsDeadLetters(one, mode))) {
     try {
       // An outdated image could make a change look like none, or lack a topic of the group.
       await context.broker.controller.catchUp()
-      requirements.set(change, await requirementOf(change, context))
+      requirements.set(change, await requirementOf(change, mode, context))
     } catch (error) {
       if (!(error instanceof Refused)) throw error
       requirements.set(change, error.code)
@@ -53,15 +64,18 @@ export async function toDirectDeadLetters(
 }
 
 /** @throws Refused */
-async function requirementOf(change: Change, context: GuardContext): Promise<Requirement> {
+async function requirementOf(change: Change, mode: Mode, context: GuardContext): Promise<Requirement> {
   const groupId = change.resourceName
   const stored = context.broker.image.groupConfigs.get(groupId)
-  const target = newValueOf(change, deadLetterTopicConfig)
-  const isRedirected = target !== '' && target !== deadLetterConfigOf(stored)?.topic
-  const startsCopying =
-    newValueOf(change, copyRecordConfig).toLowerCase() === 'true' && stored?.get(copyRecordConfig) !== 'true'
-  if (!isRedirected && !startsCopying) return null
-  return (isRedirected ? toWrite(groupId, target, context) : null) ?? (await toReadJobs(groupId, context))
+  const kept = mode.isIncremental ? stored : undefined
+  const before = deadLetterConfigOf(stored)
+  const target = valueAfter(change, deadLetterTopicConfig, kept)
+  const copies = valueAfter(change, copyRecordConfig, kept).toLowerCase() === 'true'
+  const isRedirected = target !== '' && target !== before?.topic
+  if (isRedirected) return toWrite(groupId, target, context) ?? (await toReadJobs(groupId, context))
+  if (copies && stored?.get(copyRecordConfig) !== 'true') return await toReadJobs(groupId, context)
+  const isStopped = before !== null && (target === '' || (before.copiesRecord && !copies))
+  return isStopped ? await toDiscardJobs(groupId, context) : null
 }
 
 /** A queue's own dead-letter topic needs only the permissions with which `createQueue` inspects the two topics. */
@@ -90,6 +104,21 @@ async function toReadJobs(groupId: string, { broker, permissions }: GuardContext
     ...onTopic('Read', denied),
     reason:
       "the dead-letter configs of a group need Read on each of the group's topics, or on the topic of its name while it has none",
+  }
+}
+
+/** Without dead letters, failed jobs are lost. Their readers can discard them anyway, as can whoever may delete their topic. */
+async function toDiscardJobs(groupId: string, { broker, permissions }: GuardContext): Promise<Requirement> {
+  const needed = (topic: string) => ({ ...onTopic('Read', topic), or: onTopic('Delete', topic) })
+  const isDenied = (topic: string) => !permissions.has(needed(topic))
+  const topics = [...broker.image.topics.all()]
+  if (!topics.some(({ name }) => isDenied(name))) return null
+  const queues = topics.filter((topic) => isQueueOf(topic, groupId)).map(({ name }) => name)
+  const denied = [...queues, ...(await sourcesOf(broker, groupId))].find(isDenied)
+  if (denied === undefined) return null
+  return {
+    ...needed(denied),
+    reason: "to stop a group's dead letters, you need Read or Delete on each of the group's topics",
   }
 }
 

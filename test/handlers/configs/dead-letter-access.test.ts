@@ -19,7 +19,7 @@ t.teardown(() => client.close())
 const alice = client.admin()
 await secured.allow('alice', [onGroup('AlterConfigs', '*')])
 
-const alter = (name: string, configs: Record<string, string>) =>
+const alter = (name: string, configs: Record<string, string | null>) =>
   alice.alterConfigs({ type: 'group', name }, configs)
 const denied = (message: RegExp) => ({ code: 'TOPIC_AUTHORIZATION_FAILED', message })
 
@@ -40,7 +40,10 @@ t.test('a queue is protected before and after its creation, also from AlterConfi
   await root.createQueue('secrets')
   await t.rejects(alter('secrets', { [topicConfig]: 'dlq.mine' }), denied(/need Read/))
   const replace = async (value: string) => {
-    const configs = [{ name: topicConfig, value }]
+    const configs = [
+      { name: topicConfig, value },
+      { name: copyConfig, value: 'true' },
+    ]
     const request = {
       resources: [{ resourceType: 32, resourceName: 'secrets', configs }],
       validateOnly: false,
@@ -66,4 +69,26 @@ t.test('createQueue needs no Write on its own dead-letter topic, but on any othe
   ])
   await t.rejects(alice.createQueue('mails', { deadLetterTopic: 'dlq.other' }), denied(/needs Write/))
   t.match(await alice.createQueue('mails'), { isNew: true, deadLetterTopic: 'dlq.mails' })
+})
+
+t.test('stopping dead letters needs Read or Delete on the jobs, which would then be discarded', async (t) => {
+  await root.createQueue('payments')
+  for (const configs of [{ [topicConfig]: null }, { [topicConfig]: '' }, { [copyConfig]: 'false' }])
+    await t.rejects(alter('payments', configs), denied(/need Read/))
+  const resources = [{ resourceType: 32, resourceName: 'payments', configs: [] }]
+  const { responses } = await alice.withCluster(
+    (cluster) => cluster.request('any', AlterConfigs, { resources, validateOnly: false }),
+    'test',
+  )
+  t.match(responses, [{ errorMessage: /need Read/ }])
+  await t.resolves(alter('payments', { 'share.delivery.count.limit': '3' }))
+
+  await secured.allow('alice', [
+    ...['payments', 'dlq.payments'].flatMap((name) => [
+      onTopic('Delete', name),
+      onTopic('DescribeConfigs', name),
+    ]),
+    onGroup('Delete', 'payments'),
+  ])
+  t.match(await alice.deleteQueue('payments'), { keptDeadLetterTopic: null })
 })
