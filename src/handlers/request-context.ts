@@ -47,8 +47,8 @@ export interface RequestContext {
    */
   readonly chargeEntries: (entries: number) => void
   /**
-   * Whether a fetch may wait with its partitions in memory. If not, it must respond now, and call `delayResponse` if it
-   * has no records, or its client would ask again at once.
+   * Whether the request may stay in memory for as long as its client chooses. If not, it must respond now. A fetch
+   * without records then calls `delayResponse`, or its client would ask again at once.
    */
   readonly admitWait: () => boolean
   /** Holds the encoded response back for at most this long. */

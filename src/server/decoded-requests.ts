@@ -1,6 +1,7 @@
 /**
  * Bounds the heap of all requests in progress, in entries (config/request-entries.ts). A request that does not fit stays
- * undecoded until others complete. A fetch that waits has a budget of its own, because it may wait for minutes.
+ * undecoded until others complete. Fetches and group members that wait have a budget of their own, because they may
+ * wait for minutes.
  *
  * Both budgets admit a request only if it leaves most of what is free. So a client with wide requests exhausts them
  * only for requests as wide as its own.

@@ -89,7 +89,7 @@ up to a million, and is at least twelve times the partitions of the cluster. A l
 A request waits if it would take more than a quarter of what is free in \`decoded_requests\`, unless that share is nearly empty. So narrow requests pass wide ones.
 
 A fetch that would take more than a quarter of what is free in \`waiting_fetches\` is not woken by new records. If it finds none, it gets an empty response
-after half a second, or up to five seconds if very many partitions wait like this, but within its own maximum wait. A fetch in a session counts only the partitions that it lists.
+after half a second, or up to five seconds if very many partitions wait like this, but within its own maximum wait. A Fetch in a session counts only the partitions that it lists, and a ShareFetch all of its session.
 
 ## Slow clients
 

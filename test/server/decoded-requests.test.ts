@@ -1,9 +1,14 @@
-import t from 'tap'
+import t, { type Test } from 'tap'
+import { errorName } from '../../src/base/error-codes.ts'
 import { entryLimitsOf } from '../../src/config/request-entries.ts'
 import { unrestricted } from '../../src/handlers/access.ts'
 import { type ApiHandler, handler } from '../../src/handlers/handler.ts'
 import { DescribeGroups } from '../../src/protocol/apis/describe-groups.ts'
 import { Fetch } from '../../src/protocol/apis/fetch.ts'
+import { FindCoordinator } from '../../src/protocol/apis/find-coordinator.ts'
+import { JoinGroup } from '../../src/protocol/apis/join-group.ts'
+import { SyncGroup } from '../../src/protocol/apis/sync-group.ts'
+import { startQueue } from '../handlers/share/queue.ts'
 import { Node } from '../support/node.ts'
 import { settingsOf } from '../support/settings.ts'
 import { startServer } from './fixture.ts'
@@ -119,3 +124,77 @@ t.test(
     t.strictSame(answered, ['third records'])
   },
 )
+
+t.test('a waiting ShareFetch counts the partitions of its session, even if it lists none', async (t) => {
+  const queue = await startQueue(t, { settings: smallHeap })
+  const opener = await queue.member('a')
+  opener.partitions = Array.from({ length: 1999 }, (_, at) => at)
+  await opener.fetch({ maxWaitMs: 0 })
+  const answered: number[] = []
+  for (const epoch of [1, 2, 3]) {
+    const member = Object.assign(await queue.member('a', { isPatient: true }), { epoch, partitions: [] })
+    member.fetch({ maxWaitMs: 40_000 }).then(() => answered.push(epoch))
+    await turns(100)
+  }
+  await queue.node.clock.advance(500)
+  t.strictSame(answered, [3])
+})
+
+/** A group whose rebalance waits for a leader that does nothing. */
+async function startRebalance(t: Test) {
+  const settings = {
+    ...smallHeap,
+    'offsets.topic.num.partitions': 1,
+    'group.initial.rebalance.delay.ms': 100,
+  }
+  const node = await Node.start(t, { settings })
+  await node.createTopic('events')
+  await node.ask(FindCoordinator, { keyType: 0, coordinatorKeys: ['slow'] })
+  const none = Buffer.alloc(0)
+  const join = async (protocols: number) => {
+    const client = await node.connect()
+    const request = {
+      ...{ groupId: 'slow', memberId: '', sessionTimeoutMs: 60_000, rebalanceTimeoutMs: 60_000 },
+      protocolType: 'custom',
+      protocols: Array.from({ length: protocols }, (_, at) => ({ name: `${at}`, metadata: none })),
+    }
+    return { client, ...(await client.ask(JoinGroup, request, 3)) }
+  }
+  const joined = await node.inTime(Promise.all([join(1), join(1), join(1)]))
+  const sync = ({ client, memberId, generationId }: (typeof joined)[number], count: number) => {
+    const assignments = Array.from({ length: count }, () => ({ memberId: '', assignment: none }))
+    return client.ask(SyncGroup, { groupId: 'slow', memberId, generationId, assignments }, 2)
+  }
+  /** Whether the widest request is served at once. */
+  const servesOthers = async () => {
+    let isServed = false
+    const topics = Array.from({ length: 9000 }, () => 'events')
+    ;(await node.connect()).metadata(topics, false).then(
+      () => (isServed = true),
+      () => {},
+    )
+    await turns(200)
+    return isServed
+  }
+  return { node, join, joined, sync, servesOthers }
+}
+
+t.test('a wide SyncGroup does not wait for its leader, whose own is always admitted', async (t) => {
+  const { joined, sync, servesOthers } = await startRebalance(t)
+  const [leader, wide, ordinary] = joined.toSorted((one, other) => other.members.length - one.members.length)
+  if (leader === undefined || wide === undefined || ordinary === undefined)
+    throw new Error('three have joined')
+  const synced = [sync(wide, 9000), sync(ordinary, 0)]
+  await turns(100)
+  t.ok(await servesOthers())
+  synced.push(sync(leader, 9000))
+  t.strictSame(
+    (await Promise.all(synced)).map(({ errorCode }) => errorName(errorCode)),
+    ['REBALANCE_IN_PROGRESS', 'NONE', 'NONE'],
+  )
+})
+
+t.test('a wide JoinGroup does not wait for its group', async (t) => {
+  const { node, join } = await startRebalance(t)
+  t.equal(errorName((await node.inTime(join(2600))).errorCode), 'COORDINATOR_NOT_AVAILABLE')
+})

@@ -1,5 +1,6 @@
 /** JoinGroup: the response is sent when the members of the next generation have joined. */
 
+import { Refused } from '../../base/errors.ts'
 import { uuidOf } from '../../base/uuid.ts'
 import { entryLimitsOf } from '../../config/request-entries.ts'
 import type { JoinCommand, JoinReply } from '../../machines/groups/commands.ts'
@@ -42,6 +43,8 @@ export const joinGroupHandler = handler(JoinGroup, joinGroupAccess, async (reque
           request.protocols.map(({ metadata }) => metadata),
           entryLimitsOf(broker.settings, broker.image.topics.partitions).request,
         )
+      if (!context.admitWait())
+        throw new Refused('COORDINATOR_NOT_AVAILABLE', 'the request is too large to wait for its group')
       const command = commandOf(request, context)
       const reply = await broker.coordinators.targets.executeMember<Joined>(
         coordinator,

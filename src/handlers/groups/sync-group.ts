@@ -31,6 +31,7 @@ export const syncGroupHandler = handler(SyncGroup, syncGroupAccess, async (reque
           memberId: assigned.memberId,
           assignment: Buffer.from(assigned.assignment),
         })),
+        isTooWide: !context.admitWait(),
       })
       return {
         errorCode: 0,

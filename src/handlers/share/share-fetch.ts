@@ -68,6 +68,8 @@ async function shareFetch(request: Request, context: RequestContext): Promise<Re
   let isConnected = true
   const quotaBytes = isLast || request.maxBytes <= 0 ? null : context.quota.admitFetch()
   if (quotaBytes !== null) {
+    // A plan has state for each partition of the session, and may outlast it or share it with other plans.
+    context.chargeEntries(Math.max(0, session.partitions.size - requested.length))
     const plan = new ShareFetchPlan(context, session, results, {
       ...request,
       maxBytes: Math.min(request.maxBytes, context.broker.settings.get('fetch.max.bytes'), quotaBytes),

@@ -59,6 +59,8 @@ export interface SyncCommand {
   readonly protocolType: string | null
   readonly protocol: string | null
   readonly assignments: readonly { readonly memberId: string; readonly assignment: Buffer }[]
+  /** Whether the request is too large to wait for the group leader's. That of an ordinary member never is. */
+  readonly isTooWide?: boolean
 }
 
 export interface SyncReply {

@@ -31,6 +31,8 @@ export function sync(
   }
   // Record the sync as one small change, because a draft would copy the group for each of its members.
   const waiting = group.phase === 'Stable' ? null : token
+  if (waiting !== null && command.isTooWide === true)
+    throw new Refused('REBALANCE_IN_PROGRESS', "the request is too large to wait for the group leader's")
   const replies: ReplyTo<GroupReply>[] = []
   if (waiting === null) replies.push({ to: token, reply: assigned(group, member) })
   if (member.waiting !== null) {
