@@ -13,6 +13,7 @@ import type { ClusterPeers } from './cluster/cluster-peers.ts'
 import type { ClusterLog } from './controller/cluster-log.ts'
 import type { Commands } from './controller/commands.ts'
 import type { FeatureLevels } from './features/feature-levels.ts'
+import { requiresNoAcls } from './security/cluster-authorizer.ts'
 import type { DataDirectory } from './storage/data-directory.ts'
 import { DataFolderRefused } from './storage/identity.ts'
 
@@ -81,10 +82,12 @@ export class Registration {
   }
 
   async #register(endpoints: readonly Listener[]): Promise<void> {
-    const { dataDirectory, commands } = this.#options
+    const { dataDirectory, commands, settings } = this.#options
+    // Only a start has this condition, because a running broker enforces new ACLs and stays in the cluster.
+    const condition = { requiresNoAcls: requiresNoAcls(settings) }
     const { clusterId } = await this.#scope.retryOnError(
       0,
-      () => commands.execute(this.#command(endpoints), Infinity),
+      () => commands.execute({ ...this.#command(endpoints), ...condition }, Infinity),
       (error) => this.#reconnectIfStale(error),
     )
     await dataDirectory.joinCluster(clusterId)

@@ -1,10 +1,10 @@
 /** The authorizer of a broker: decides by the ACLs in its image of the cluster, and keeps the audit trail. */
 
-import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { isBrokerPrincipal, type RequestOrigin } from '../../base/request-origin.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { World } from '../../io/world.ts'
+import { checkNoAcls } from '../../machines/cluster/acls.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { comparableHost } from '../../machines/security/acl-index.ts'
 import {
@@ -27,6 +27,11 @@ export interface AuthorizerOptions {
 }
 
 const administrative: ReadonlySet<AclOperation> = new Set(['Create', 'Delete', 'Alter', 'AlterConfigs'])
+
+/** Whether a broker with these settings starts only in a cluster without ACLs. */
+export function requiresNoAcls(settings: Settings): boolean {
+  return settings.get('authorizer.class.name') === '' && !settings.get('lograft.acls.ignore')
+}
 
 export class ClusterAuthorizer implements Authorizer {
   readonly #options: AuthorizerOptions
@@ -73,14 +78,7 @@ export class ClusterAuthorizer implements Authorizer {
    * @throws Refused INVALID_CONFIG if the cluster has ACLs, and the settings do not say what to do with them
    */
   start(): void {
-    if (this.isEnforcing && !this.#isConfigured) {
-      throw new Refused(
-        'INVALID_CONFIG',
-        'the cluster has ACLs, but this broker has no authorizer: set super.users and ' +
-          'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer. ' +
-          'To let every client of this broker do everything instead, set lograft.acls.ignore=true',
-      )
-    }
+    if (requiresNoAcls(this.#options.settings)) checkNoAcls(this.#options.image)
     this.#isLoaded = true
     this.aclsCreated()
     if (!this.#isConfigured) return

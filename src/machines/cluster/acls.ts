@@ -22,6 +22,17 @@ const invalid = (detail: string) => new Refused('INVALID_REQUEST', detail)
 const bytesOf = (acls: readonly Acl[]) => acls.reduce((sum, acl) => sum + aclBytes(acl), 0)
 const distinctAcls = (acls: readonly Acl[]) => [...new Map(acls.map((acl) => [aclKey(acl), acl])).values()]
 
+/** Refuses the start of a broker without an authorizer, if the cluster has ACLs. @throws Refused INVALID_CONFIG */
+export function checkNoAcls({ acls }: Pick<ClusterState, 'acls'>): void {
+  if (acls.size === 0) return
+  throw new Refused(
+    'INVALID_CONFIG',
+    'the cluster has ACLs, but this broker has no authorizer: set super.users and ' +
+      'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer. ' +
+      'To let every client of this broker do everything instead, set lograft.acls.ignore=true',
+  )
+}
+
 /** @throws Refused UNSUPPORTED_VERSION */
 export function checkAclsEnabled(state: Readonly<ClusterState>, level: number): void {
   if (!isEnabled(state, 'acls'))

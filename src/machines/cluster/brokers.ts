@@ -7,6 +7,7 @@ import { Refused } from '../../base/errors.ts'
 import { hostOf } from '../../base/hosts.ts'
 import { brokerOf, incarnationOf, memberOf } from '../../base/member.ts'
 import { isSettingName } from '../../config/settings.ts'
+import { checkNoAcls } from './acls.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
 import { checkNamedControllers, namedControllers } from './controllers.ts'
@@ -30,7 +31,7 @@ export function checkNotRetired(state: Readonly<ClusterState>, id: number): void
 }
 
 export function registerBroker(state: Readonly<ClusterState>, command: Command<'registerBroker'>) {
-  const { type, freshClusterId, isRevocable = false, ...broker } = command
+  const { type, freshClusterId, isRevocable = false, requiresNoAcls = false, ...broker } = command
   const { id, maxLevel } = broker
   if (id < 0) throw new Refused('INVALID_REQUEST', `the node id ${id} is negative`)
   const known = state.brokers.get(id)
@@ -49,6 +50,7 @@ export function registerBroker(state: Readonly<ClusterState>, command: Command<'
     )
   }
   if (broker.hasObjectStore !== true) checkNoTieredTopics(state, id)
+  if (requiresNoAcls) checkNoAcls(state)
   const changes: ClusterChange[] = []
   const clusterId = state.clusterId === '' ? freshClusterId : state.clusterId
   if (state.clusterId === '') {

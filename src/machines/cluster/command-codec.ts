@@ -57,7 +57,10 @@ const isGuarded = bool.tag(1)
 const commands = changeCodec<ForwardedCommand>({
   registerBroker: {
     kind: 1,
-    layout: layout({ ...brokerShape, freshClusterId: string, isRevocable: bool.tag(12) }, v0),
+    layout: layout(
+      { ...brokerShape, freshClusterId: string, isRevocable: bool.tag(12), requiresNoAcls: bool.tag(13) },
+      v0,
+    ),
     toWire: same,
     fromWire: same,
   },

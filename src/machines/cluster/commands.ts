@@ -23,6 +23,8 @@ export type ClusterCommand =
       readonly hasObjectStore?: boolean
       /** No operator has accepted the loss of a replica on this disk, so those that it has replaced may return. */
       readonly isRevocable?: boolean
+      /** The broker is starting, and would exit if the cluster has ACLs. */
+      readonly requiresNoAcls?: boolean
       readonly peerHost: string | null
       readonly peerPort: number
       /** The highest feature level that the broker supports. A new cluster starts at that of its first broker. */

@@ -69,7 +69,6 @@ t.test('a broker does not start without an authorizer, unless it is told to igno
   await brokers.stop(1)
   await brokers.start(1, { set: authorizer })
   await brokers.client(1).admin().createAcls(acls)
-  await t.rejects(brokers.start(2), refusal, 'an added broker')
   await brokers.stop(1)
   await t.rejects(brokers.start(1), refusal, 'a restarted broker')
 
@@ -84,3 +83,23 @@ t.test('a broker does not start without an authorizer, unless it is told to igno
   await brokers.stop(1)
   await t.resolves(brokers.start(1), 'without ACLs it starts again')
 })
+
+for (const flag of ['--voters', '--join']) {
+  t.test(`a broker added with ${flag} is not registered until it has an authorizer`, async (t) => {
+    const brokers = await start(t, 1)
+    await brokers.stop(1)
+    await brokers.start(1, { set: authorizer })
+    const client = brokers.client(1)
+    const admin = client.admin()
+    await admin.createAcls(acls)
+    if (flag === '--join') brokers.machine(2).join = [1]
+
+    await t.rejects(brokers.start(2), refusal)
+    const [topic] = await admin.createTopics([{ name: 'orders', partitions: 2 }])
+    t.equal(topic?.replicationFactor, 1)
+    await t.resolves(client.producer().send({ topic: 'orders', partition: 1, value: 'first' }))
+
+    await brokers.start(2, { set: authorizer })
+    await t.resolves(admin.createTopics([{ name: 'replicated', replicationFactor: 2 }]))
+  })
+}

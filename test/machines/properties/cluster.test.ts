@@ -103,6 +103,7 @@ const commands: fc.Arbitrary<ForwardedCommand> = fc.oneof(
     hostName: textOf('', 'h1'),
     hasObjectStore: fc.boolean(),
     isRevocable: fc.boolean(),
+    requiresNoAcls: fc.boolean(),
     peerHost: fc.option(textOf('peer')),
     peerPort: numberOf(9093),
     maxLevel: numberOf(0, newestLevel, newestLevel),
@@ -203,6 +204,7 @@ function registration(id: number, maxLevel: number): ForwardedCommand {
     hostName: '',
     hasObjectStore: true,
     isRevocable: false,
+    requiresNoAcls: false,
     maxLevel,
     freshClusterId: 'cluster',
   }
