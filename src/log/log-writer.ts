@@ -91,9 +91,15 @@ export class LogWriter {
   }
 
   appendControlEntry(controlEntry: ControlEntry, epoch: number): number {
-    const { diskQueue, controlLog, positions } = this.#parts
+    const { context, diskQueue, controlLog, positions } = this.#parts
     diskQueue.throwIfFaulted()
-    controlLog.append({ controlEntry, position: positions.end, offset: positions.endOffset, epoch })
+    // No checksum covers the epoch of a batch. An only replica can tell a corrupt one from a new one only because it
+    // syncs the start of an epoch before its batches. The first epoch is exempt, since its loss leaves no epoch at all.
+    const isBlocking = context.isReplicated !== true && controlLog.controlEntries.lastEpoch > 0
+    controlLog.append(
+      { controlEntry, position: positions.end, offset: positions.endOffset, epoch },
+      isBlocking,
+    )
     return positions.end++
   }
 

@@ -11,7 +11,7 @@ import { type Readable, type ScanOptions, type ScanProblem, scanFile } from '../
 import { type Hole, holeStub, type OffsetPosition } from '../segment/segment.ts'
 import { relativeOffsetMax } from '../segment/segment-index.ts'
 import type { BatchRun, SegmentFile } from './dump.ts'
-import { endOfLastBatch, hasUnwrittenSector, isTornToEnd } from './torn-writes.ts'
+import { endOfLastBatch, endOfLoneEpoch, hasUnwrittenSector, isTornToEnd } from './torn-writes.ts'
 import type { FlawFacts, FlawKind, Zone } from './verdict.ts'
 
 /** What the log's other files say about its segments. */
@@ -20,6 +20,8 @@ export interface LogBounds extends Pick<ScanOptions, 'misplaced'> {
   readonly baseOffset: number
   /** The offset up to which the log was synced; null if it is not known. */
   readonly durableOffset: number | null
+  /** Whether the control log has an epoch with which those of the batches can be compared. */
+  readonly hasEpoch?: boolean
 }
 
 export type SegmentBounds = LogBounds & HoleSearch
@@ -30,6 +32,8 @@ export interface SegmentFlaw extends FlawFacts {
   /** Where the segment continues or ends after them; null if nothing tells. */
   readonly to: OffsetPosition | null
   readonly problem: ScanProblem
+  /** The offset after a batch in which only the epoch is wrong. */
+  readonly nextOffset?: number
 }
 
 export interface SegmentVisitor {
@@ -103,6 +107,11 @@ async function flawAt(
   }
   if (!lacksOffsets || from.offset < baseOffset) return flaw('torn', next)
   const to = next ?? (await endOfLastBatch(file, from, bounds))
+  if (to === null && problem.reason === 'misplaced' && bounds.hasEpoch === true) {
+    const end = await endOfLoneEpoch(file, from)
+    // It stays unbounded, so that a log with peers truncates what may be the first batch of a lost epoch.
+    if (end !== null) return { ...flaw('corrupt', null), nextOffset: end.offset }
+  }
   const isTorn =
     to === null
       ? await isTornToEnd(file, from, problem, fileSize)

@@ -79,6 +79,7 @@ export function inspectState(
   const bounds: LogBounds = {
     baseOffset: base.offset,
     durableOffset: durableEnd?.offset ?? null,
+    hasEpoch: controlEntries.lastEpoch > 0,
     misplaced: (buffer, at) => misplacedIn(controlEntries, buffer, at),
   }
   return { controlLog, recoveryPoint, clean, durableEnd, bounds, flaws }

@@ -8,6 +8,7 @@ import type { DurableEnd } from '../state/recovery-point.ts'
 import type { SegmentFile } from './dump.ts'
 import { holeOf, inspectSegment, type LogBounds } from './inspection.ts'
 import type { SegmentWithStrays } from './stray-bytes.ts'
+import { confirmsEpoch } from './torn-writes.ts'
 import { verdictOn } from './verdict.ts'
 
 /** The offsets in [from, to). */
@@ -81,6 +82,7 @@ export class Survey {
     const bounds: LogBounds = {
       baseOffset: base,
       durableOffset: durable.offset,
+      hasEpoch: controlLog.controlEntries.lastEpoch > 0,
       misplaced: (buffer, at) => (this.#fitsControlLog(buffer, at) ? null : 'it contradicts the journal'),
     }
     const { runs, flaws } = await inspectSegment(files, file, bounds, (buffer, at) =>
@@ -106,8 +108,8 @@ export class Survey {
       corruptEnd: flaws
         .filter(({ kind, zone }) => kind === 'corrupt' && zone === 'unsynced')
         .reduce(
-          (end, { isBounded, from, to }) =>
-            Math.max(end, isBounded && to !== null ? to.offset : from.offset + 1),
+          (end, { isBounded, from, to, nextOffset }) =>
+            Math.max(end, isBounded && to !== null ? to.offset : (nextOffset ?? from.offset + 1)),
           0,
         ),
     }
@@ -127,8 +129,16 @@ export class Survey {
       controlEntries.nextControlEntryOffset(offset),
     ]
     return nextControlEntry === Infinity && offset >= this.#controlLogEnd
-      ? epoch >= controlEntries.lastEpoch
+      ? epoch >= controlEntries.lastEpoch && !this.#hasFlippedEpoch(buffer, at)
       : epoch === controlEntries.epochAt(offset) && next <= nextControlEntry
+  }
+
+  /** Whether one bit separates the batch's epoch from that of a complete control log, and no batch confirms it. */
+  #hasFlippedEpoch(buffer: Buffer, at: number): boolean {
+    const { lastEpoch } = this.#options.controlLog.controlEntries
+    const bits = batch.leaderEpoch(buffer, at) ^ lastEpoch
+    if (this.#controlLogEnd === 0 || lastEpoch <= 0 || bits === 0 || (bits & (bits - 1)) !== 0) return false
+    return !confirmsEpoch(buffer, at + batch.batchSize(buffer, at), buffer, at)
   }
 
   #startEpoch(buffer: Buffer, at: number): void {

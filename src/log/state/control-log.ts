@@ -30,11 +30,11 @@ export class ControlLog {
   /** The size of all complete entries in the file. After a crash, a partly written entry may follow them. */
   #bytes: number
   /**
-   * These two counters differ while an appended entry has not been synced yet. They ignore entries that start a leader
-   * epoch, because batches do not have to wait for those to be synced.
+   * These two counters differ while an appended entry has not been synced yet. They count only the entries that
+   * later batches must wait for.
    */
-  #nonEpochControlEntries = 0
-  #durableNonEpochControlEntries = 0
+  #blockingEntries = 0
+  #durableBlockingEntries = 0
   /** Encoded entries that are not in the file yet. */
   #pending: Buffer[] = []
   #isDirty: boolean
@@ -96,21 +96,22 @@ export class ControlLog {
    * Whether a batch must wait because an earlier control entry, such as a change of voters, is not synced yet. Otherwise a
    * crash could lose the entry but keep a later batch. That batch would silently take the entry's place in the Raft
    * log.
-   * An entry that starts a leader epoch blocks nothing. Recovery detects its loss from the epoch in the later batches.
+   * An entry that starts a leader epoch blocks only if `append` is told so. Otherwise recovery detects its loss from the
+   * epoch in the later batches.
    * @param entriesBefore the value of `blockingEntries` when the batch was appended
    */
   blocksBatch(entriesBefore: number): boolean {
-    return this.#durableNonEpochControlEntries < entriesBefore
+    return this.#durableBlockingEntries < entriesBefore
   }
 
   /** How many entries have been appended that later batches must wait for. */
   get blockingEntries(): number {
-    return this.#nonEpochControlEntries
+    return this.#blockingEntries
   }
 
-  append(placed: PlacedControlEntry): void {
+  append(placed: PlacedControlEntry, isBlocking = false): void {
     this.controlEntries.append(placed)
-    if (placed.controlEntry.kind !== 'epochStart') this.#nonEpochControlEntries++
+    if (isBlocking || placed.controlEntry.kind !== 'epochStart') this.#blockingEntries++
     this.#pending.push(encodeEntry({ kind: 'controlEntry', placed }))
   }
 
@@ -142,8 +143,7 @@ export class ControlLog {
 
   /** Makes all written entries durable. @throws Faulted if the sync fails */
   async sync(): Promise<void> {
-    const nonEpochControlEntries =
-      this.#pending.length === 0 ? this.#nonEpochControlEntries : this.#durableNonEpochControlEntries
+    const blockingEntries = this.#pending.length === 0 ? this.#blockingEntries : this.#durableBlockingEntries
     this.#isDirty = false
     try {
       await this.#file.sync()
@@ -151,10 +151,7 @@ export class ControlLog {
       this.#isDirty = true
       throw error
     }
-    this.#durableNonEpochControlEntries = Math.max(
-      this.#durableNonEpochControlEntries,
-      nonEpochControlEntries,
-    )
+    this.#durableBlockingEntries = Math.max(this.#durableBlockingEntries, blockingEntries)
   }
 
   /** Marks the file as synced. Recovery calls this when it can prove that the file was synced before the restart. */
@@ -253,7 +250,7 @@ export class ControlLog {
       throw error
     }
     this.#replaceFile(file, sizeOf(entries))
-    this.#durableNonEpochControlEntries = this.#nonEpochControlEntries
+    this.#durableBlockingEntries = this.#blockingEntries
     this.#isDirty = false
     this.#pending = [] // a full disk may have left unwritten entries of the old log
     this.controlEntries.reset(base, placed, manifest)

@@ -12,13 +12,13 @@ import { Store } from '../wal/fixture.ts'
 /** Changes a segment, given the positions of its batches with the offsets 1 to 3, which lie above the recovery point. */
 type Change = (bytes: Buffer, batches: number[]) => Buffer
 
-async function killed(change: Change, firstSize = 40): Promise<Bench> {
+async function killed(change: Change, firstSize = 40, count = 1): Promise<Bench> {
   const bench = new Bench({ isReplicated: false, settings: { segmentBytesMax: 1 << 20 } })
   const log = await bench.open()
   startEpoch(log)
   append(log, { size: firstSize })
   await flush(log)
-  for (let i = 0; i < 3; i++) append(log, { size: 1500 })
+  for (let i = 0; i < 3; i++) append(log, { size: 1500, count })
   log.stage()
   log.flush()
   bench.kill()
@@ -39,21 +39,38 @@ async function outcomeOf(bench: Bench): Promise<number | 'refused'> {
   }
 }
 
-const flip = (bytes: Buffer, at: number): Buffer => bytes.fill(bytes[at]! ^ 1, at, at + 1)
+const flip = (bytes: Buffer, at: number, mask = 1): Buffer => bytes.fill(bytes[at]! ^ mask, at, at + 1)
 
-t.test('a flipped bit is refused, except in the epoch of the last batch', async (t) => {
+t.test('a flipped bit is refused', async (t) => {
   const truncated: string[] = []
   for (const index of [0, 1, 2]) {
     for (const at of [...Array(batchHeaderSize).keys(), 700]) {
-      const bench = await killed((bytes, batches) => flip(bytes, batches[index]! + at))
-      if ((await outcomeOf(bench)) !== 'refused') truncated.push(`batch ${index}, byte ${at}`)
+      for (const mask of at >= 12 && at < 16 ? [1, 2, 128] : [1]) {
+        const bench = await killed((bytes, batches) => flip(bytes, batches[index]! + at, mask))
+        if ((await outcomeOf(bench)) !== 'refused') truncated.push(`batch ${index}, byte ${at}, mask ${mask}`)
+      }
     }
   }
-  // Such a batch is intact, and looks like one whose epoch the journal has lost.
-  t.strictSame(
-    truncated,
-    [12, 13, 14, 15].map((at) => `batch 2, byte ${at}`),
-  )
+  t.strictSame(truncated, [])
+})
+
+t.test('a power loss during the first write of an epoch needs no operator', async (t) => {
+  for (let seed = 0; seed < 60; seed++) {
+    const bench = new Bench({ seed, isReplicated: false })
+    const log = await bench.open()
+    const synced = seed % 2
+    if (synced > 0) {
+      startEpoch(log)
+      append(log)
+      await flush(log)
+    }
+    startEpoch(log)
+    append(log)
+    log.stage()
+    log.flush()
+    bench.losePower()
+    t.ok((await bench.open()).end >= synced)
+  }
 })
 
 const outcomes: Record<string, [Change, number | 'refused']> = {
@@ -79,7 +96,7 @@ t.test('the leading zeros of a base offset are no unwritten sector', async (t) =
 })
 
 t.test('a salvage does not reuse the offset of a corrupt last batch', async (t) => {
-  for (const at of [9, 700]) {
+  for (const at of [9, 12, 15, 700]) {
     const bench = await killed((bytes, batches) => flip(bytes, batches[2]! + at))
     const { mount: disk, files, clock } = bench
     const walFiles = { recordsOf: async () => [] }
@@ -89,16 +106,38 @@ t.test('a salvage does not reuse the offset of a corrupt last batch', async (t) 
   }
 })
 
+t.test(
+  'a salvage keeps the batch after a flipped epoch, and reuses no offset of a larger batch',
+  async (t) => {
+    for (const index of [1, 2]) {
+      const bench = await killed((bytes, batches) => flip(bytes, batches[index]! + 14), 40, 3)
+      const { mount: disk, files, clock } = bench
+      const walFiles = { recordsOf: async () => [] }
+      const options = { disk, files, clock, walFiles, directory, member: 1, endOffsetMin: 0, onEvent() {} }
+      const { lost } = await salvageLog({ ...options, hasMachine: false }, () => {})
+      t.strictSame([lost, await outcomeOf(bench)], [[{ from: 1 + 3 * index, to: 4 + 3 * index }], 10])
+    }
+  },
+)
+
 t.test('the write-ahead log restores a corrupt batch without an operator', async (t) => {
-  for (const value of ['v2', 'v5']) {
+  const places = [
+    (bytes: Buffer) => bytes.lastIndexOf('v2'),
+    (bytes: Buffer) => bytes.lastIndexOf('v5'),
+    (bytes: Buffer) => [...batchPositions(bytes)].at(-1)! + 14,
+  ]
+  for (const place of places) {
     const store = new Store({ partitions: 1, isReplicated: false })
     const { bench, first } = store
     await store.prepare()
     await store.rounds(2)
     first.log.flush()
     const records = await readAll(first.log)
+    const { sizeBytes } = first.log
     bench.kill()
-    bench.disk.damage(names.segmentPath(first.directory, 0), (bytes) => flip(bytes, bytes.lastIndexOf(value)))
+    bench.disk.damage(names.segmentPath(first.directory, 0), (bytes) =>
+      flip(bytes, place(bytes.subarray(0, sizeBytes))),
+    )
     await store.start()
     t.strictSame(await readAll(first.log), records)
   }
