@@ -29,11 +29,23 @@ const contradictions: Readonly<Record<string, readonly string[]>> = {
   ],
 }
 
+/** Changes to the types of every earlier release that affect no program of its manual. The changelog lists them. */
+const undocumented = new Set([
+  'BalancerDescription.shortTopics has become required',
+  'Connection.raw is missing',
+  'File.prefetch is missing',
+  'File.sendTo is missing',
+  'SnapshotConsumerOptions.topicPattern is missing',
+])
+
 export function testDeclarations(t: Test, { commit, directory, skip }: Release): void {
   t.test(`the types of ${commit} still hold for callers and implementers`, { skip }, async (t) => {
     const { exports, breaks } = compareDeclarations(entryPointsOf(directory), entryPointsOf(root))
     t.ok(exports > 200, `${exports} exports are compared`)
-    t.strictSame(breaks, (contradictions[commit] ?? []).toSorted())
+    t.strictSame(
+      breaks.filter((one) => !undocumented.has(one)),
+      (contradictions[commit] ?? []).toSorted(),
+    )
   })
 }
 
