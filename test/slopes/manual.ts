@@ -84,6 +84,7 @@ export const manual: Record<string, Operation> = {
   'README.md': examples(blocksOf('../README.md', 'js'), []),
   'queues.md': {
     steps: 4,
+    deadLetterTopic: 'dlq.mails',
     async prepare(stage) {
       const example = await compile(blocksOf('queues.md', 'js').join(), stage)
       return () => {

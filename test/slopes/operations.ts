@@ -33,6 +33,8 @@ export interface Stage {
 export type Step = (id: string) => Promise<unknown>
 
 export interface Operation<S = Stage> {
+  /** Pending dead letters never expire, so those of this topic are dismissed after each round. */
+  readonly deadLetterTopic?: string
   /** The number of steps between two samples of the short form. */
   readonly steps: number
   readonly topicConfigs?: Readonly<Record<string, string>>
@@ -156,6 +158,7 @@ export const operations = {
   },
   jobs: {
     steps: 20,
+    deadLetterTopic: 'dlq.jobs-queue',
     async prepare({ client, admin, producer, topic }) {
       const queue = `${topic}-queue`
       await admin.createQueue(queue, { partitions: 1 })
