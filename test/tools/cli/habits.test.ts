@@ -2,11 +2,9 @@
 // @slow starts the executable many times, also in a terminal
 /** What users of rpk and kcat expect of the command line. */
 import t from 'tap'
-import { newDirectory } from '../../support/directory.ts'
-import { freePorts } from '../../support/ports.ts'
-import { until } from '../../support/until.ts'
+import { freePort } from '../../support/ports.ts'
 import { clusterFor } from '../../testkit/embedded/fixture.ts'
-import { commandsFor, lograft, outcomeOf, start } from './executable.ts'
+import { commandsFor, lograft } from './executable.ts'
 import { lograftLine, noTerminal, PseudoTerminal } from './pseudo-terminal.ts'
 
 t.setTimeout(300_000)
@@ -41,28 +39,9 @@ t.test('on a terminal, produce confirms what it has stored and created', onTermi
   t.match(await screenOf(`echo d | ${produce} --acks 0`), /^sent 1 record to topic notes, without waiting/)
 })
 
-t.test('cluster status has one line for a cluster that is starting', onTerminal, async (t) => {
-  const ports = await freePorts(5)
-  const voters = [1, 2, 3].map((id) => `${id}@127.0.0.1:${ports[id + 1]}`).join()
-  const status = ['cluster', 'status', '-b', `127.0.0.1:${ports[0]}`]
-  t.match(await lograft(status), {
+t.test('cluster status says that the cluster may be starting', async (t) => {
+  t.match(await lograft(['cluster', 'status', '-b', `127.0.0.1:${await freePort()}`]), {
     code: 1,
     stderr: /^lograft: warning: waiting for the cluster, which may be starting: .*\nlograft: .*refused.*\n$/,
-  })
-  for (const id of [1, 2]) {
-    const place = ['--node-id', `${id}`, '--port', `${ports[id - 1]}`, '--data-dir', newDirectory(t)]
-    const broker = start(['start', ...place, '--voters', voters, '--no-http'])
-    const outcome = outcomeOf(broker)
-    t.teardown(() => outcome.then(() => {}))
-    t.teardown(() => void broker.kill('SIGKILL'))
-  }
-  await until(
-    'a pipe gets the tables',
-    async () => /^2 +127.*\n3 +down/m.test((await lograft(status)).stdout),
-    60_000,
-  )
-  t.match(await new PseudoTerminal(lograftLine(...status)).finished, {
-    code: 0,
-    screen: /^cluster \S+ is starting: 2 of 3 brokers have joined, waiting for broker 3\n$/,
   })
 })

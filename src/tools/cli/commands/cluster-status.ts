@@ -117,7 +117,6 @@ async function reportStatus(connections: Cluster, options: ClientOptions, flags:
   const fullBrokers = await findFullBrokers(options, full, flags)
   const copies = (await connections.bestEffort(describeCopies)) ?? []
   const stalledHolds = storage?.stalledHolds ?? []
-  const summary = process.stdout.isTTY ? describeStart(status, balancer) : null
   if (flags.json === true)
     await printJson({
       ...status,
@@ -127,7 +126,6 @@ async function reportStatus(connections: Cluster, options: ClientOptions, flags:
       stalledHolds,
       isHealthy: problems.length === 0,
     })
-  else if (summary !== null) await print(summary)
   else {
     await printStatus(status)
     await printFailingUploads(failingUploads)
@@ -332,19 +330,6 @@ function toQuorumStatus({ leader, epoch, highWatermark, voters, observers }: Quo
     })
   const replicas = [...voters.map(row('voter')), ...observers.map(row('observer'))]
   return { leader: nullIfUnknown(leader), epoch, highWatermark, replicas }
-}
-
-/** Describes a cluster that has no topics yet, and controllers that have never joined; null for any other. */
-function describeStart(
-  { clusterId, topics, brokers }: Status,
-  balancer: BalancerDescription | null,
-): string | null {
-  if (topics > 0 || balancer === null) return null
-  const awaited = brokers
-    .map(({ nodeId }) => nodeId)
-    .filter((id) => !balancer.brokers.some(({ nodeId }) => nodeId === id))
-  if (awaited.length === 0) return null
-  return `cluster ${clusterId} is starting: ${brokers.length - awaited.length} of ${brokers.length} brokers have joined, waiting for ${brokerNames(awaited)}`
 }
 
 async function printStatus(status: Status): Promise<void> {
