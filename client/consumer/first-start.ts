@@ -27,6 +27,7 @@ const rebalanceErrors = new Set<ErrorCode>([
   'ILLEGAL_GENERATION',
   'UNKNOWN_MEMBER_ID',
   'STALE_MEMBER_EPOCH',
+  'GROUP_ID_NOT_FOUND',
 ])
 
 export class FirstStart {

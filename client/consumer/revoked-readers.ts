@@ -72,6 +72,8 @@ export class RevokedReaders {
     reader.isPaused = former.isPaused
     if (isOfDeletedTopic(former, this.#metadata)) return
     if (former.soughtTo !== null) reader.seekForApplication(former.soughtTo)
+    // After a switch to a standby, the member rejoins before it can commit where it continues there.
+    else if (!former.hasPosition) reader.uncommittedStart ??= former.uncommittedStart
     reader.stopAt = former.stopAt
   }
 }
