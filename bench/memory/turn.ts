@@ -20,8 +20,10 @@ import { cpuSecondsOf, megabytesOf } from '../usage.ts'
 import { SlowClient } from './slow-clients.ts'
 
 export interface Workload {
-  readonly kind: 'week' | 'fetch' | 'share' | 'produce'
+  readonly kind: 'week' | 'idle' | 'fetch' | 'share' | 'produce'
   readonly usesTls?: boolean
+  /** The idle consumers, and the longest wait of their fetches. */
+  readonly idle?: { readonly consumers: number; readonly maxWaitMs: number }
 }
 
 export interface Turn extends Workload {
@@ -30,7 +32,7 @@ export interface Turn extends Workload {
   readonly quick: boolean
 }
 
-const { kind, usesTls = false, executable, node, quick } = JSON.parse(process.argv[2] ?? '') as Turn
+const { kind, usesTls = false, idle, executable, node, quick } = JSON.parse(process.argv[2] ?? '') as Turn
 const slowCallMs = 600_000
 /** The ports in the network namespace, where all are free. */
 const [plainPort, tlsPort] = [9092, 9093]
@@ -45,7 +47,7 @@ const broker = new BrokerProcess({
   dataDir: mkdtempSync(join(tmpdir(), 'lograft-memory-')),
   executable,
   node,
-  port: kind === 'week' ? 0 : plainPort,
+  port: kind === 'week' || kind === 'idle' ? 0 : plainPort,
   httpPort: 0,
   // The broker sees what it would in a container of 1 GiB. Nothing enforces that limit.
   nodeFlags: [
@@ -150,6 +152,30 @@ async function oldPartitions(): Promise<Sample> {
   })
 }
 
+/** Each consumer follows every partition without a session, as librdkafka does, and no record arrives. */
+async function idleConsumers({ consumers, maxWaitMs }: NonNullable<Workload['idle']>): Promise<Sample> {
+  const partitions = quick ? 4 : 2000
+  const seconds = quick ? 1 : 40
+  await createTopic(topic, partitions)
+  const request = { ...fetchFrom(new Array<number>(partitions).fill(0)), maxWaitMs, minBytes: 1 }
+  const frame = frameOf(Fetch, fetchVersion, request)
+  const clients = await Promise.all(Array.from({ length: consumers }, connect))
+  let fetches = 0
+  const following = clients.map(async (client) => {
+    for (client.write(frame); (await client.frame()) !== null; client.write(frame)) fetches++
+  })
+  await sleep(seconds * 1000)
+  const before = { fetches, cpuSeconds: cpuSecondsOf([broker.pid]) }
+  await sleep(seconds * 1000)
+  const sample = {
+    cores: (cpuSecondsOf([broker.pid]) - before.cpuSeconds) / seconds,
+    'seconds between fetches': (seconds * consumers) / (fetches - before.fetches),
+  }
+  for (const client of clients) client.destroy()
+  await Promise.all(following)
+  return sample
+}
+
 /** Fills the topic, and returns the request of each slow client. */
 async function slowRequests(count: number, writer: RawClient): Promise<Buffer[]> {
   const topicId = await createTopic(topic, 1)
@@ -237,7 +263,7 @@ async function slowClients(): Promise<Sample> {
 
 try {
   await broker.start(slowCallMs)
-  const sample = kind === 'week' ? await oldPartitions() : await slowClients()
+  const sample = await (idle ? idleConsumers(idle) : kind === 'week' ? oldPartitions() : slowClients())
   const pids = [broker.pid]
   process.stdout.write(
     JSON.stringify({ 'peak MB': megabytesOf(pids, 'VmHWM'), ...sample, 'CPU s': cpuSecondsOf(pids) }),

@@ -15,9 +15,10 @@ import type { Clock } from '../io/world.ts'
 const negligibleEntries = 8
 /** The default wait of Java's and librdkafka's consumers, which therefore send no more requests when they are delayed. */
 const delayMsMin = 500
-const delayMsMax = 5000
-/** The delay grows with the load, so that the broker decodes about this many entries of idle fetches in a millisecond. */
-const delayedEntriesPerMs = 100
+/** Clients allow a fetch at least ten seconds, so a shorter wait can be stretched to this without a timeout. */
+const stretchedMsMax = 5000
+/** The delay grows with the load, so that idle fetches take about a fifth of a core: an entry costs about 5 µs. */
+const delayedEntriesPerMs = 40
 
 const fits = (entries: number, free: number): boolean => entries <= Math.max(negligibleEntries, free / 4)
 
@@ -112,9 +113,10 @@ export class DecodedRequests {
   /** Calls `wait` with the time for which the empty response to a fetch of this many entries is to be held back. */
   async delay<T>(entries: number, maxWaitMs: number, wait: (ms: number) => Promise<T>): Promise<T> {
     this.#delayedEntries += entries
-    const loadMs = Math.max(delayMsMin, Math.ceil(this.#delayedEntries / delayedEntriesPerMs))
+    const loadMs = Math.ceil(this.#delayedEntries / delayedEntriesPerMs)
+    const [shortestMs, longestMs] = [Math.min(maxWaitMs, delayMsMin), Math.max(maxWaitMs, stretchedMsMax)]
     try {
-      return await wait(Math.min(maxWaitMs, loadMs, delayMsMax))
+      return await wait(Math.min(Math.max(shortestMs, loadMs), longestMs))
     } finally {
       this.#delayedEntries -= entries
     }

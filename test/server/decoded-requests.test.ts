@@ -8,6 +8,7 @@ import { Fetch } from '../../src/protocol/apis/fetch.ts'
 import { FindCoordinator } from '../../src/protocol/apis/find-coordinator.ts'
 import { JoinGroup } from '../../src/protocol/apis/join-group.ts'
 import { SyncGroup } from '../../src/protocol/apis/sync-group.ts'
+import { DecodedRequests } from '../../src/server/decoded-requests.ts'
 import { startQueue } from '../handlers/share/queue.ts'
 import { Node } from '../support/node.ts'
 import { settingsOf } from '../support/settings.ts'
@@ -122,6 +123,24 @@ t.test(
     t.strictSame(answered.splice(0).sort(), ['first records', 'narrow records', 'second records'])
     await follow('third', 2000)
     t.strictSame(answered, ['third records'])
+  },
+)
+
+t.test(
+  'the delay grows with the entries that are delayed, up to five seconds or the maximum wait',
+  async (t) => {
+    const delayOf = async (othersEntries: number, maxWaitMs: number) => {
+      const decoded = new DecodedRequests({ soon: () => {} }, () => ({ request: 0, decoded: 0, waiting: 0 }))
+      return await decoded.delay(othersEntries, maxWaitMs, () =>
+        decoded.delay(2000, maxWaitMs, async (ms) => ms),
+      )
+    }
+    t.equal(await delayOf(0, 100), 100)
+    t.equal(await delayOf(0, 40_000), 500)
+    t.equal(await delayOf(78_000, 500), 2000, 'a short wait is stretched')
+    t.equal(await delayOf(798_000, 500), 5000)
+    t.equal(await delayOf(798_000, 40_000), 20_000)
+    t.equal(await delayOf(3_000_000, 40_000), 40_000)
   },
 )
 

@@ -73,7 +73,7 @@ async function fetchInImplicitSession(
     read = await serve(request, context, session, quotaBytes, session.replace(request.topics))
     return read === null ? noResponse : { errorCode: 0, sessionId: noSessionId, ...read }
   } finally {
-    if (read === null) session.close()
+    if (read === null || session.isClosed) session.close()
     else implicit.keep(connection, session)
   }
 }
@@ -130,6 +130,8 @@ async function serve(
     const emptyMs = Math.min(maxWaitMs, settings.knobs.emptyFetchWaitMsMax)
     const wantsWait = maxWaitMs > 0 && !plan.isDue(minBytes)
     if (wantsWait && !context.admitWait()) {
+      // Such fetches would only evict each other's sessions, which costs more than having none.
+      if (listed !== undefined) session.close()
       if (plan.availableBytes === 0) context.delayResponse(emptyMs)
     } else if (wantsWait) {
       let isWanted = await plan.wait(emptyMs, minBytes)
