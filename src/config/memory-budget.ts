@@ -47,7 +47,7 @@ export const memoryBudget = {
     'fetch sessions': { fraction: 1 / 64, setting: 'lograft.fetch.session.partitions.max', holds: 'the partitions of fetch sessions', whenFull: 'consumers continue without sessions' },
     'share sessions': { fraction: 1 / 64, holds: 'the partitions of share sessions', whenFull: 'additions get SHARE_SESSION_LIMIT_REACHED' },
     'decoded requests': { fraction: 1 / 12, holds: 'the lists and text of requests in progress', whenFull: 'wide requests wait' },
-    'waiting fetches': { fraction: 1 / 24, holds: 'the partitions of fetches that wait for records', whenFull: 'wide fetches get new records up to five seconds late' },
+    'waiting fetches': { fraction: 1 / 24, holds: 'the partitions of fetches that wait for records', whenFull: 'wide fetches get new records late' },
     // These are mostly in buffers, outside the heap itself.
     'waiting records': { fraction: 1 / 16, holds: 'jobs that are delayed or back off', whenFull: 'later jobs of their partition wait' },
   },
