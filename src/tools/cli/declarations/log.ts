@@ -57,7 +57,9 @@ has a newer value.
 The command notes its progress in the copy, so a second run appends only what the first has not.
 It does not know about other copies of the partition: use only the longest.`,
     )
-    .action(async (path, options) => (await commands()).runLogRecover(path, options))
+    .action(async (path, options) =>
+      (await import('../commands/log-recover.ts')).runLogRecover(path, options),
+    )
   log
     .command('discard <PATH...>')
     .description('Delete kept copies. The broker may be running.')
