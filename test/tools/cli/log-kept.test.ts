@@ -259,11 +259,11 @@ t.test('a value that is written during a recovery stays', async (t) => {
 })
 
 t.test('a key whose tombstone may have expired comes back only on request', async (t) => {
-  const { kept, send, read } = await divergedTopic(t, 'users', ['a=1'], ['a=2', 'b=2'], ['c=1'])
+  const { kept, send, read } = await divergedTopic(t, 'users', ['a=1', 'd=1'], ['a=2', 'b=2', 'd=2'], ['c=1'])
   await using client = new Client({ bootstrap: cluster.bootstrap })
   const admin = client.admin()
   await admin.alterConfigs({ type: 'topic', name: 'users' }, { 'delete.retention.ms': '0' })
-  t.match(await json('log', 'recover', kept, '--dry-run'), [{ records: 2 }], 'no offset is missing yet')
+  t.match(await json('log', 'recover', kept, '--dry-run'), [{ records: 3 }], 'no offset is missing yet')
 
   const eager = { 'segment.bytes': '1024', 'min.cleanable.dirty.ratio': '0' }
   await admin.alterConfigs({ type: 'topic', name: 'users' }, eager)
@@ -277,9 +277,9 @@ t.test('a key whose tombstone may have expired comes back only on request', asyn
     code: 2,
     stderr: /lacks 2 keys.*--absent-keys/,
   })
-  t.match(await run(...words, '--absent-keys', 'skip', '--dry-run'), { stdout: /Would append 0 records/ })
-  t.match(await run(...words, '--absent-keys', 'skip'), { stdout: /Appended 0 records/ })
+  t.match(await run(...words, '--absent-keys', 'skip', '--dry-run'), { stdout: /Would append 1 record/ })
+  t.match(await run(...words, '--absent-keys', 'skip'), { stdout: /Appended 1 record/ })
   t.notMatch(await read(), /[ab]=/)
   t.match(await run(...words, '--absent-keys', 'append'), { stdout: /Appended 2 records/ })
-  t.match(await read(), /a=2 b=2$/)
+  t.match(await read(), /x d=2 a=2 b=2$/)
 })

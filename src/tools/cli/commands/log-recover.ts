@@ -1,5 +1,5 @@
 /** `lograft log recover`: appends the records of a kept copy that its partition lacks. */
-import { Client, KafkaError } from '../../../../client/client.ts'
+import { Client, KafkaError, type Producer } from '../../../../client/client.ts'
 import { Cluster, epochEndOf, settingsOf } from '../../../../client/internal.ts'
 import { clusterLogName } from '../../../broker/partitions/internal-topics.ts'
 import { parseDirectory } from '../../../broker/partitions/partition-table.ts'
@@ -161,6 +161,8 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
   if (records > 0 && flags.dryRun !== true) {
     await confirm(`${count(records, 'record')} will be appended to ${name}, at new offsets.`, flags)
     const producer = client.producer({ createTopics: false, compression: 'gzip', ...largeRecords })
+    // A later run must still be able to append the skipped keys. Its comparison keeps it from repeating this run's records.
+    const skipsKeys = flags.absentKeys === 'skip' && (newer?.absentKeys ?? 0) > 0
     records = 0
     for await (const { summary, buffer, at } of committedBatches()) {
       if (recovered.has(summary)) continue
@@ -169,15 +171,10 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
         continue
       }
       const lost = recordsOf(buffer, at, expandedBytesMax)
-      const sendAll = async (): Promise<number> =>
-        (
-          await Promise.all(
-            lost.map((one) => producer.send({ topic: target.name, partition, ...toAppend(one) })),
-          )
-        ).length
-      await recovered.add(summary, async () => {
-        records += await (newer?.append(producer, lost) ?? sendAll())
-      })
+      const append = async (): Promise<void> => {
+        records += await (newer?.append(producer, lost) ?? sendAll(producer, target.name, partition, lost))
+      }
+      await (skipsKeys ? append() : recovered.add(summary, append))
     }
   }
   const superseded = survey.records - records
@@ -199,6 +196,17 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
     await print(
       `${flags.dryRun === true ? 'Would append' : 'Appended'} ${count(records, 'record')} to ${name}.`,
     )
+}
+
+/** Returns the number of records. */
+async function sendAll(
+  producer: Producer,
+  topic: string,
+  partition: number,
+  records: CopiedRecords['records'],
+): Promise<number> {
+  await Promise.all(records.map((record) => producer.send({ topic, partition, ...toAppend(record) })))
+  return records.length
 }
 
 /** A broker may keep a copy long after the loss, so the timestamps of its records count as well as its own age. */
