@@ -17,12 +17,12 @@ export function noDeadLetterTopic(groupId: string): BrokerRefused {
   return new BrokerRefused(
     'INVALID_CONFIG',
     `group ${groupId}`,
-    'it has no dead-letter topic, so failed jobs would be lost, which needs the option discardFailed',
+    'it has no dead-letter topic, so failed jobs would be lost; pass discardFailed: true to accept that',
     'to keep them, declare a queue with createQueue, or pass the option deadLetter',
   )
 }
 
-/** A failure to find out refuses nothing. @throws BrokerRefused INVALID_CONFIG */
+/** Passes if the group's configs cannot be read. @throws BrokerRefused INVALID_CONFIG */
 export async function checkDeadLetters(cluster: Cluster, settings: ShareSettings): Promise<void> {
   if (needsDeadLetters(settings) && (await cluster.bestEffort((brief) => isKnownToDiscard(brief, settings))))
     throw noDeadLetterTopic(settings.groupId)

@@ -84,7 +84,7 @@ export async function runBackupCreate(dir: string, flags: CreateFlags): Promise<
     await print(`${describe(created)}, of which ${byteSize(created.copiedBytes)} were copied now`)
     await printRemote(
       created,
-      'The cluster deletes them by retention and with their topic, and the backup then lacks them; --include-remote copies them',
+      'The cluster deletes them by retention and with their topic, and the backup then lacks them; omit --no-include-remote to copy them',
     )
     await printValidity(created)
     if (created.omittedCredentials > 0)
@@ -250,7 +250,7 @@ async function withProgress<T>(work: (progress: BackupProgress) => Promise<T>): 
     if (error instanceof SpaceLacking) {
       throw new CommandError(
         `${error.message}: about ${byteSize(error.neededBytes)} are needed, and ${byteSize(error.freeBytes)} are free. ` +
-          'Free some, or choose a larger disk. If the file system compresses or grows, pass --no-space-check',
+          'Free disk space, or choose a larger disk. If the file system compresses or grows, pass --no-space-check',
       )
     }
     if (error instanceof UpgradeRequired) {
