@@ -20,7 +20,7 @@ function describePosition(position: Position): string {
 }
 
 /**
- * Where to continue without a committed offset when the partition is another log than the one that was read; null when
+ * Where to continue without a committed offset when the partition's log is not the one that was read; null when
  * that is an error.
  * @param former the reader of the partition in a former cluster; undefined when the topic was created again
  */

@@ -10,8 +10,8 @@ import type { Cluster } from '../connection/cluster.ts'
 import type { LeaderHint } from '../connection/metadata.ts'
 import type { PartitionQueue, ProducerBatch } from './partition-queue.ts'
 import {
+  blamesRecords,
   failureOf,
-  isOfInvalidRecord,
   isSequenceGap,
   type PartitionProduceResponse,
   produceResponseOf,
@@ -64,7 +64,7 @@ export class BatchCompletion {
     endpoints: LeaderHint['endpoints'],
   ): void {
     const errorOf = recordErrorsOf(batch, response)
-    if (isOfInvalidRecord(response)) {
+    if (blamesRecords(response)) {
       const rejected = response.recordErrors.map(({ batchIndex }) => batchIndex)
       this.#isolateInvalid(batch, rejected, errorOf)
     } else {
@@ -86,10 +86,10 @@ export class BatchCompletion {
   ): void {
     const { sequencer } = batch.partition
     const verdict = sequencer.reject(batch, { kind: 'retriable', mayBeStored: false })
-    const { middle } = batch
-    if (verdict !== 'retry' || middle === 0) this.fail(batch, errorOf)
+    const { splitIndex } = batch
+    if (verdict !== 'retry' || splitIndex === 0) this.fail(batch, errorOf)
     else if (rejected.length === 0 || batch.format.isolatesCalls === true)
-      sequencer.split(batch, batch.split(middle))
+      sequencer.split(batch, batch.split(splitIndex))
     else this.failRecords(batch, rejected, errorOf)
   }
 

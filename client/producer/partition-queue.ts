@@ -297,7 +297,7 @@ export class ProducerBatch implements SequencedBatch {
   }
 
   /** Where to split the batch in search of an invalid record; 0 if it fails as a whole. */
-  get middle(): number {
+  get splitIndex(): number {
     if (this.format.isolatesCalls !== true) return this.count >> 1
     const starts = this.#callbacks.flatMap((callback, i) => (callback === this.#callbacks[i - 1] ? [] : i))
     return starts[starts.length >> 1] ?? 0

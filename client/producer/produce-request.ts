@@ -76,7 +76,8 @@ export function recordErrorsOf(
     )
 }
 
-export function isOfInvalidRecord({ errorCode, recordErrors }: PartitionProduceResponse): boolean {
+/** Whether the broker has rejected the batch because some of its records are invalid. */
+export function blamesRecords({ errorCode, recordErrors }: PartitionProduceResponse): boolean {
   const code = errorName(errorCode)
   return recordErrors.length > 0 || code === 'INVALID_TIMESTAMP' || code === 'INVALID_RECORD'
 }

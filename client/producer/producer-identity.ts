@@ -10,7 +10,10 @@ import type { Cluster } from '../connection/cluster.ts'
 import type { ProducerTuning } from './producer-settings.ts'
 import { epochMax, type ProducerIdAndEpoch } from './sequencer.ts'
 
-/** @param isRequired the application has asked for idempotence, which otherwise is only the default */
+/**
+ * Returns the errors of InitProducerId after which the producer continues without idempotence.
+ * @param isRequired the application has asked for idempotence, which otherwise is only the default
+ */
 export function waiversOf(isRequired: boolean, { isIdempotenceOptional }: ProducerTuning): ErrorCode[] {
   if (isRequired) return []
   // Before Kafka 2.8, a producer id needs the operation IdempotentWrite on the cluster (KIP-679).

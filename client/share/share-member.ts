@@ -74,14 +74,14 @@ export class ShareMember implements HeartbeatSender {
   ): Promise<HeartbeatResponse> {
     const { groupId, topics } = this.#settings
     const offsetReset = offsetResetOf(this.#settings)
-    const wishes = member.memberEpoch === memberEpochs.join && {
+    const joinFields = member.memberEpoch === memberEpochs.join && {
       offsetReset,
       prefersEarliest: offsetReset === '',
       // A worker that has started keeps its failed jobs, and so need not end when it rejoins.
       needsDeadLetters: !this.#hasJoined && needsDeadLetters(this.#settings),
     }
     const subscribedTopicNames = isFull ? topics : null
-    const request = { groupId, ...member, subscribedTopicNames, ...wishes, wantsEveryPartition: true }
+    const request = { groupId, ...member, subscribedTopicNames, ...joinFields, wantsEveryPartition: true }
     const response = await this.#cluster.requestCoordinator(groupId, ShareGroupHeartbeat, request, {
       purpose: this.#purpose,
     })

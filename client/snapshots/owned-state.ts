@@ -117,8 +117,8 @@ export class OwnedState implements ManagedState {
     this.#cluster.scope.cancel(new Aborted(`the state of ${this.#reader.name}`, undefined))
   }
 
-  #scheduleSave(saving: StateSaving, share = 1): void {
-    const timer = this.#cluster.scope.setTimer(saving.intervalMs * share, () => {
+  #scheduleSave(saving: StateSaving, fraction = 1): void {
+    const timer = this.#cluster.scope.setTimer(saving.intervalMs * fraction, () => {
       void this.#enqueueSave(saving).then(() => this.#scheduleSave(saving))
     })
     timer.setAwaited?.(false)

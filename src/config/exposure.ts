@@ -86,7 +86,7 @@ export function checkListener(settings: Settings, listener: ClientListener): Bro
   return events
 }
 
-/** The listener whose TLS the port for other brokers takes by default: all that other machines reach must have TLS. */
+/** The listener whose TLS settings a peer port off loopback inherits; undefined unless all listeners off loopback have TLS. */
 export function fallbackTlsListener(address: HostPort, listeners: readonly Listener[]): Listener | undefined {
   const remote = listeners.filter((listener) => !isLocal(listener))
   return !isLocal(address) && remote.every(usesTls) ? remote[0] : undefined

@@ -7,10 +7,10 @@ import type { Settings } from './settings.ts'
 /** The estimated heap for one entry, with its row of the response or its state in a waiting fetch. */
 export const entryBytes = 400
 
-/** The entries that the described configs of one resource stand for. A request can still name every topic. */
+/** The entries that a response's list of configs counts as. It is below `entriesPerPartition`, so a request can name every topic. */
 export const entriesPerConfigList = 10
 
-/** Enough for a request that names a partition with its own topic, its replicas or the metadata of its offset. */
+/** The most entries that a request needs for one partition, including its topic, and its replicas or offset metadata. */
 const entriesPerPartition = 12
 const entriesMin = 10_000
 /** More entries would take seconds of CPU time, however large the heap is. */

@@ -25,8 +25,8 @@ export function rollWindowMsOf(retentionMs: number): number {
   if (retentionMs === Infinity) return Infinity
   const graceMs = graceMsOf(retentionMs)
   const longestMs = graceMs - Math.max(deletionMsMin, graceMs / 10)
-  const besideNoticeMs = graceMs - deletionMsMin - noticeMsOf(retentionMs)
-  return Math.floor(Math.min(longestMs, Math.max(besideNoticeMs, 0.075 * retentionMs)))
+  const withNoticeMs = graceMs - deletionMsMin - noticeMsOf(retentionMs)
+  return Math.floor(Math.min(longestMs, Math.max(withNoticeMs, 0.075 * retentionMs)))
 }
 
 /** How long a record may outlive `retention.ms` if its offset was listed. */

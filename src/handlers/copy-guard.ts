@@ -71,7 +71,7 @@ export function withCopyGuard<A extends AnyApi>(
   return (request, context) => {
     const { image, migrationFence } = context.broker
     const id = migrationOfVersion(context.software.version)
-    // Only a migration that names itself removes ACLs, and nothing else may be kept from revoking one.
+    // Revoking an ACL must never be blocked, and a migration that removes ACLs always sends its id.
     if (id === null && api.name === 'DeleteAcls') return handle(request, context)
     if (id !== null && !mayMigrate(context))
       return handleUnder(() => 'a migration needs ClusterAction on the cluster', request, context)

@@ -11,7 +11,7 @@ export interface ShortTopic {
   readonly growth: GrowthState
 }
 
-/** Whether nobody has chosen the topic's factor. Where that is unknown, only the brokers' own topics count. */
+/** Whether nobody has chosen the topic's factor. A topic that does not record this counts as chosen, unless it is internal. */
 export function hasUnchosenFactor({ name, factorSource }: Topic): boolean {
   return factorSource === undefined
     ? hasMachine(name) || name === schemasTopicName

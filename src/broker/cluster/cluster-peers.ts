@@ -96,7 +96,7 @@ export class ClusterPeers {
     return this.isAlone ? null : (port ?? voters.find(({ id }) => id === nodeId)?.port ?? defaultPort)
   }
 
-  /** Makes this a single broker, unless it knows of another. Call it before `listen`. Returns whether it has. */
+  /** Closes the peer port unless this broker knows of another, and returns whether it is closed. Call it before `listen`. */
   async closePortIfUnused(): Promise<boolean> {
     const { nodeId, replica } = this.#options
     const { brokers, retired } = await readLoggedPeers(replica.log)

@@ -63,8 +63,8 @@ function unchosenFactor(image: Readonly<ClusterState>): Factor {
 }
 
 /**
- * The hosts that a new topic is sized for. Where its factor cannot grow, it would outlast a drain, so draining brokers
- * count there, and a topic that does not fit without them is refused.
+ * The hosts that a new topic is sized for. Below the feature level of growth, a lowered factor would be permanent. Draining
+ * brokers then count too, so that a topic that does not fit without them is refused.
  */
 export function usableHosts(image: Readonly<ClusterState>): number {
   return countHosts(isEnabled(image, 'replicaGrowth') ? openBrokers(image) : image.brokers.values())

@@ -103,11 +103,12 @@ export class QueueHolds {
   async refresh(partitions: readonly Partition[]): Promise<boolean> {
     const groups = this.#options.image.topics.byName(groupsTopicName)
     // Dead-letter topics are usually empty, and then need no call.
-    const asksNobody = ({ settings, start, highWatermark }: Partition) =>
+    const isEmptyDeadLetterLog = ({ settings, start, highWatermark }: Partition) =>
       settings.keepsDeadLetters && start === highWatermark
-    const asked = groups === undefined ? [] : partitions.filter((partition) => !asksNobody(partition))
+    const asked =
+      groups === undefined ? [] : partitions.filter((partition) => !isEmptyDeadLetterLog(partition))
     for (const partition of partitions)
-      if (groups === undefined || asksNobody(partition))
+      if (groups === undefined || isEmptyDeadLetterLog(partition))
         partition.queueStart = { leaderEpoch: partition.replica.epoch, offset: partition.start }
     if (groups === undefined) return true
     const areFresh = await Promise.all([
@@ -166,7 +167,7 @@ export class QueueHolds {
   }
 }
 
-/** Addresses the coordinator of a group, and remembers the partition's state at the time of the question. */
+/** Addresses the coordinator of a group, and remembers the partition's state at the time of the call. */
 function queryOf(groups: Topic, groupId: string, partition: Partition) {
   const { replica, queueStart } = partition
   return {

@@ -112,7 +112,7 @@ export function moveReplicas(state: Readonly<ClusterState>, command: Command<'mo
   const sharing = sharingHost(state.brokers, to)
   const isAllowed = to.every((id) => holders.includes(id) || (isOpen(id) && !sharing.includes(id)))
   if (isOperators(current) || !isAllowed || !isSame(command.from, current?.to ?? holders)) return ignored
-  // A choice in another partition of the topic leaves this revision as it was.
+  // A reassignment of another partition may have chosen the topic's factor, which this partition's revision does not show.
   const isGrowth = to.length > command.from.length
   if (isGrowth && state.topics.byId(command.topicId)?.factorSource === 'chosen') return ignored
   const reassignment = { id: 0, from: current?.from ?? holders, to, isRepair: false, reason }

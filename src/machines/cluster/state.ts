@@ -13,7 +13,7 @@ export interface ClusterState {
   clusterId: string
   /** The finalized feature level (features.ts); 0 in a cluster that has never finalized one. */
   finalizedLevel: number
-  /** The level at which the cluster began, for defaults that an upgrade must not change; 0 for a level below 6. */
+  /** The level at which the cluster began; 0 for a level below 6. Only brokers below level 10 read it, for their delete delay. */
   foundingLevel: number
   readonly brokers: Map<number, RegisteredBroker>
   readonly topics: Topics

@@ -42,7 +42,7 @@ export class DirectoryStore implements StoreCalls {
       const path = this.#pathOf(key)
       const uploads = `${this.#root}/${uploadsName}`
       disk.mkdir(uploads)
-      // Every start puts a probe, so this also reaches the objects of earlier releases.
+      // Every start puts a probe, so an existing store becomes private even if nothing is uploaded.
       makePrivate(disk, this.#root, isOwnName)
       this.#removeAbandoned(uploads)
       const upload = `${uploads}/${random.bytes(16).toString('hex')}`

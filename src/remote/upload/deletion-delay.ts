@@ -31,8 +31,8 @@ export class DeletionDelay {
     this.#prefix = `${this.#topicPrefix}waited/`
   }
 
-  /** Whether the objects have to wait, and the record is current. A long delay thus costs few requests. */
-  get isResting(): boolean {
+  /** Whether the delay is running and its record is current, so that `advance` would only cost requests. */
+  get isUpToDate(): boolean {
     return this.#savedStep !== null && this.#savedStep === this.#wait?.step
   }
 

@@ -172,14 +172,16 @@ export class OwnHistory {
   }
 
   /**
-   * Continues a predecessor's wait. One that could not record it has left only the empty copy, which an ended history
-   * otherwise has only beside others, so the wait begins again.
+   * Continues the delete delay that a previous leader has recorded in its copy of the manifest. A leader that could not
+   * record it has left only an empty copy, and the delay then restarts. Where other histories exist and delays are
+   * recorded, an empty copy is normal and restarts nothing.
    */
   #resumeDropped(): void {
     const copy = this.#own.at(-1)?.copy
-    const isUnexplained = this.#hasEnded && (this.#others.length === 0 || !this.#context.recordsWaits())
+    const mayHaveUnrecordedWait =
+      this.#hasEnded && (this.#others.length === 0 || !this.#context.recordsWaits())
     if (copy?.writer?.dropped !== undefined) this.#dropped.resume(copy.writer.dropped)
-    else if (copy && isUnexplained && copy.writer?.id !== this.#writerId)
+    else if (copy && mayHaveUnrecordedWait && copy.writer?.id !== this.#writerId)
       this.#dropped.resume({ atMs: this.#context.world.clock.now(), waitedMs: 0 })
   }
 
@@ -275,7 +277,7 @@ export class OwnHistory {
     )
   }
 
-  /** Whether objects that the manifest has dropped from its end are still kept. Failed uploads look the same. */
+  /** Whether objects that the manifest has dropped from its end are still kept. So are failed uploads, which look the same. */
   get keepsDropped(): boolean {
     return this.#hasJustDropped || this.#dropped.isRunning
   }

@@ -78,7 +78,7 @@ export class TopicDeletions {
     const last = this.#deletions.get(topicId)
     if (last !== undefined && world.clock.monotonic() < last.dueMs) return
     const delay = last?.delay ?? new DeletionDelay(this.#context, topicId)
-    if (delay.isResting) return
+    if (delay.isUpToDate) return
     const found = await readCopies(store, copiesPrefix(clusterId, topicId))
     const copies = last?.copies.length ? last.copies : found
     // A recorded wait is stale if the topic has had a leader since, as when a copy of the cluster has recorded it.

@@ -29,7 +29,7 @@ export interface RecoveryTarget {
 }
 
 export interface TombstoneRules {
-  /** The tombstone for a record that was written before this time may have expired. */
+  /** If a record is older than this time, a tombstone that followed it may have expired. */
   readonly expiredBeforeMs: number
   /** Whether a record is left out if such a tombstone may have deleted its key. */
   readonly skipsAbsentKeys: boolean
@@ -44,7 +44,7 @@ export interface CopiedRecords {
 interface KeyState {
   /** The partition's latest record with the key. */
   latest: { readonly offset: number; readonly timestamp: number; readonly digest: string } | null
-  /** The offset of that record in the copy, if it has it. An earlier run may have appended it from there. */
+  /** The offset at which the copy has the same record, or null. An earlier run may have appended it from there. */
   copyOffset: number | null
   /** The copy's records with the key are admitted from this offset on. */
   admittedFrom: number
@@ -67,7 +67,7 @@ const digestOf = ({ timestamp, value }: RecordView): string =>
   hashOf(`${timestamp}${value === null ? '-' : '='}`, value ?? '')
 
 export class NewerValues {
-  /** The lost records that are not admitted. */
+  /** The number of lost records that are not admitted. */
   superseded = 0
   readonly #cluster: Cluster
   readonly #target: RecoveryTarget
@@ -158,14 +158,14 @@ export class NewerValues {
   #decide(record: RecordView): void {
     const state = this.#stateOf(record)
     if (state === undefined || record.offset >= state.admittedFrom) return
-    const mayBeDeleted = state.latest === null && this.#mayLackTombstone(record)
+    const mayBeDeleted = state.latest === null && this.#mayHaveExpiredTombstone(record)
     state.mayBeDeleted ||= mayBeDeleted
     if (mayBeDeleted ? this.#rules.skipsAbsentKeys : !this.#isNewer(record, state)) this.superseded++
     else state.admittedFrom = record.offset
   }
 
-  /** An expired tombstone leaves a gap in the offsets that follow the record, or the divergence. */
-  #mayLackTombstone({ offset, timestamp, value }: RecordView): boolean {
+  /** An expired tombstone would have left a gap in the partition's offsets, after the record or after the divergence. */
+  #mayHaveExpiredTombstone({ offset, timestamp, value }: RecordView): boolean {
     const hasGap = this.#completeFrom > Math.min(offset, this.#target.divergence ?? 0)
     return value !== null && hasGap && timestamp < this.#rules.expiredBeforeMs
   }
@@ -179,7 +179,7 @@ export class NewerValues {
     return latest.offset < Math.min(offset, divergence) && latest.timestamp <= timestamp
   }
 
-  /** Reads up to the end that the partition has now. Whatever it finds for a key stops that key's admission. */
+  /** Reads the partition up to its present end. If it finds a newer record of a lost key, no more records of that key are appended. */
   async #readToEnd(): Promise<void> {
     const { topic, partition } = this.#target
     const what = `partition ${topic}-${partition}`

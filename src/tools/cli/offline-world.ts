@@ -41,7 +41,7 @@ class OwnerDisk extends NodeDisk {
     this.#create(path, () => super.mkdir(path))
   }
 
-  /** The broker may reach a mount point that belongs to root only as one of the other users. */
+  /** Restricts only what the broker's user owns. Restricting a mount point that belongs to root would lock the broker out. */
   override denyOthers(path: string): boolean {
     return statSync(path, { throwIfNoEntry: false })?.uid === this.#owner.uid && super.denyOthers(path)
   }

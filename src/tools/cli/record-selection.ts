@@ -77,7 +77,7 @@ export class RecordSelection {
     } catch (error) {
       const isUnavailable = error instanceof NoRegistry || error instanceof RegistryFailed
       if (!isUnavailable || encoded.some((part) => this.#filtered.includes(part))) throw error
-      // A search still finds the text in the bytes, which may only happen to begin like those with a schema.
+      // A search continues on the raw bytes, because they may begin like a schema id by coincidence.
       printWarning(`records that name a schema are searched undecoded: ${error.message}`)
       this.#examined = this.#filtered
       return record
@@ -115,7 +115,7 @@ function termsOf(filter: string): FilterTerm[] {
   }
 }
 
-/** Ids begin at 1, and a small 64-bit integer also starts with five zeros. */
+/** Id 0 does not count: ids begin at 1, and a small 64-bit integer also starts with five zero bytes. */
 function isEncoded(record: ConsumerRecord, part: Part): boolean {
   const bytes = record[part]
   return bytes !== null && (framingOf(part, bytes, record.headers)?.schema ?? 0) !== 0

@@ -38,8 +38,8 @@ const lacksSchemas =
   'its records name schemas, which are not copied. Pass --source-registry and --registry, or leave the schemas out with --no-schemas'
 
 /**
- * Other binary values may begin like a schema id. So without a sign of a registry, all keys or all values have to, and
- * a value that may be a long does not count.
+ * Other binary data may begin like a schema id by coincidence. So unless the source has a registry, all keys or all values
+ * must begin like that, and not all of them may have the size of a 64-bit integer.
  */
 export function namesSchemas(records: readonly Sampled[], hasRegistry: boolean): boolean {
   return (['key', 'value'] as const).some((part) => {
@@ -112,7 +112,7 @@ export class SchemaUse {
     return new Map(rows.map((row) => [partitionName(row), row.offset]))
   }
 
-  /** Returns the registry's topic, without an id if an ACL may hide it; null if there is none. */
+  /** Returns null if the source has no topic `_schemas`. If the user may not describe it, it may exist, and its id is undefined. */
   async #findRegistry(): Promise<{ topicId: string | undefined } | null> {
     const { topics, errors } = await this.#source.callCluster('Describe on the topics', (cluster) =>
       cluster.retry('the topic of the registry', () => cluster.metadata.fetch([schemasTopicName], false)),
@@ -121,7 +121,7 @@ export class SchemaUse {
     return { topicId: topics.get(schemasTopicName)?.topicId }
   }
 
-  /** The topics after which subjects are named, as serializers do by default; none if the user may not read them. */
+  /** Returns the topics that have a subject TOPIC-key or TOPIC-value; none if the user may not read `_schemas`. */
   async #topicsWithSubjects(topicId: string): Promise<Set<string>> {
     const place = { topic: schemasTopicName, topicId, partition: 0 }
     const names = new Set<string>()

@@ -39,7 +39,7 @@ export function completed({ remote: _earlier, ...copy }: PartitionCopy, log: Log
   return { ...local, remote: endpoint === null ? reference : { ...reference, endpoint } }
 }
 
-/** Whether a run builds on the copy. One that refers to the object store lacks the start of a log that is copied whole. */
+/** Whether a run can extend the copy. A copy that only refers to uploaded records starts too late for a run that copies them. */
 export function isReusable(copy: PartitionCopy, log: LogDescription): boolean {
   return copy.startOffset <= log.startOffset && !isWasteful(copy, log) && !lacksOutcomes(copy, log)
 }
@@ -56,8 +56,8 @@ function isWasteful(copy: PartitionCopy, log: LogDescription): boolean {
 
 /** Whether no round of compaction can have removed a tombstone or marker for a record that the copy has. */
 export function isEquallyCompacted({ compaction }: PartitionCopy, log: LogDescription): boolean {
-  // A tiered topic is not compacted, whoever leads it. Its gaps come from a migration or a repair.
-  // Without compaction, the clean offset is the local log start, which the uploads have passed.
+  // A topic that has stayed tiered was not compacted, so a change of leader does not matter. Its clean offset is the
+  // local log start, which never exceeds the uploaded end; a higher one shows a compaction while tiering was off.
   const showsCompaction = log.cleanOffset > Math.max(log.uploadedEnd, compaction.cleanOffset)
   if (compaction.isTiered && log.isTiered && !showsCompaction) return true
   return compaction.leaderEpoch === log.leaderEpoch && compaction.cleanOffset === log.cleanOffset

@@ -75,7 +75,7 @@ const planSchema = Type.Object({
 type Plan = Static<typeof planSchema>
 
 const placementName = 'original-replicas.json'
-/** Beside its records, a log has a directory and some small files, which take a block each. */
+/** Besides its records, a log has a directory and some small files, which take a block each. */
 const bytesPerLog = 8 * 4096
 
 /** @throws BackupFailed, DataFolderRefused, Faulted */
@@ -108,7 +108,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredBa
   }
 }
 
-/** It comes before the verification, which may take hours, and which reports a damaged manifest. @throws SpaceLacking */
+/** Runs before the verification, which may take hours. A damaged manifest is left for that to report. @throws SpaceLacking */
 function checkFits({ world, dataDir }: RestoreOptions, directory: BackupDirectory, backup: number): void {
   try {
     const { sizeBytes, partitions } = summaryOf(directory.manifest(backup))

@@ -117,14 +117,14 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
         return { ...place, divergence: found.summary.baseOffset }
     return { ...place, divergence: Infinity }
   }
-  const tombstoneMs = survey.records > 0 ? await tombstoneLifeOf(client, target.name) : null
+  const deleteRetentionMs = survey.records > 0 ? await deleteRetentionOf(client, target.name) : null
   const newer =
-    tombstoneMs === null
+    deleteRetentionMs === null
       ? null
       : await NewerValues.compare(
           cluster,
           await findTarget(),
-          tombstoneRules(copy, tombstoneMs, flags),
+          tombstoneRules(copy, deleteRetentionMs, flags),
           copiedRecords,
         )
   let records = survey.records - (newer?.superseded ?? 0)
@@ -212,10 +212,10 @@ async function sendAll(
 /** A broker may keep a copy long after the loss, so the timestamps of its records count as well as its own age. */
 function tombstoneRules(
   { keptAtMs }: KeptCopy,
-  tombstoneMs: number,
+  deleteRetentionMs: number,
   { absentKeys }: RecoverFlags,
 ): TombstoneRules {
-  const horizonMs = Date.now() - tombstoneMs
+  const horizonMs = Date.now() - deleteRetentionMs
   return {
     expiredBeforeMs: keptAtMs < horizonMs ? Infinity : horizonMs,
     skipsAbsentKeys: absentKeys === 'skip',
@@ -223,7 +223,7 @@ function tombstoneRules(
 }
 
 /** Returns `delete.retention.ms` of a compacted topic, and null for any other. */
-async function tombstoneLifeOf(client: Client, name: string): Promise<number | null> {
+async function deleteRetentionOf(client: Client, name: string): Promise<number | null> {
   const configs = await client
     .admin()
     .describeConfigs({ type: 'topic', name }, ['cleanup.policy', 'delete.retention.ms'])

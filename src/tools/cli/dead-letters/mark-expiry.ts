@@ -4,7 +4,7 @@ import { featureLevelOf, numericConfig } from '../../../../client/internal.ts'
 
 /**
  * Returns the time before which a dead letter may have been replayed although it has no mark. A mark is younger than its
- * dead letter, so later ones cannot have lost theirs. Infinity if the brokers do not tell their retention.
+ * dead letter, so a later dead letter still has its mark. Returns Infinity if the brokers' retention cannot be read.
  */
 export function marksExpiredBefore(admin: Admin): Promise<number> {
   return admin.withCluster(async (cluster) => {

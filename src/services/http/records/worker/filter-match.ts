@@ -48,7 +48,7 @@ export function matchesFilter(terms: readonly FilterTerm[], record: FilteredReco
   return isMatch && (undecided ?? true)
 }
 
-/** Whether a key or value is null shows without decoding it. */
+/** Returns undefined if the term can be evaluated. A comparison of the whole key or value with null needs no decoding. */
 function whyUnreadable(content: DecodedText | null, { path, operand }: FilterTerm): string | undefined {
   if (content === null || (path.length === 0 && operand === null)) return undefined
   return (

@@ -89,7 +89,7 @@ function scanRange(
   return finish(isForward ? to : from)
 }
 
-/** @throws RecordFault if the filter cannot read the record, because the result would pass for complete */
+/** @throws RecordFault if the filter cannot read the record, because a result without it would look complete */
 function isSelected(renderer: RecordRenderer, partition: number, record: RecordView): boolean {
   const verdict = renderer.matches(record)
   if (typeof verdict === 'boolean') return verdict
