@@ -85,7 +85,6 @@ export function createProducer(args: FactoryArguments<api.ProducerConfig>): api.
       name: 'connected',
       cluster,
       // An explicit `idempotent: true` would fail on a cluster that denies a producer id.
-      // An explicit `idempotent: true` would fail on a cluster that denies a producer id.
       plain: openProducer(cluster, isIdempotent && !requiresIdempotence ? {} : { idempotent: isIdempotent }),
       transactional: null,
       lastTransaction: null,
