@@ -124,29 +124,30 @@ export class HttpPort {
    * @throws Refused INVALID_CONFIG; Faulted('net') when the port is in use
    */
   async secure(identities: HttpIdentities): Promise<void> {
-    const { host, isOptional, onEvent } = this.#options
-    const warn = (event: EventName<'warn'>, message: string) => onEvent({ level: 'warn', event, message })
+    const { host, isOptional } = this.#options
     try {
       const security = httpSecurity(this.#options, await this.#encrypt(), identities)
-      const { closedBecause, restriction, warning } = security.policy
+      const { closedBecause } = security.policy
       if (closedBecause !== null && isOptional && !isLoopback(host))
         throw new Refused('INVALID_CONFIG', closedBecause)
       if (this.#server === null) await this.#listen()
       this.#security = security
-      if (closedBecause !== null)
-        warn('http.restricted', `HTTP serves only the health probes: ${closedBecause}`)
-      else if (restriction !== null) warn('http.restricted', restriction)
-      if (warning !== null) warn('http.insecure', warning)
     } catch (error) {
       if (!isOptional || !isExpected(error)) throw error
       const reason = error instanceof Refused ? error.detail : error.message
-      warn('http.unavailable', `this broker runs without HTTP: ${reason}`)
+      this.#warn('http.unavailable', `this broker runs without HTTP: ${reason}`)
     }
   }
 
-  /** To be called when the broker serves Kafka clients. */
+  /** To be called when the broker serves Kafka clients. Warnings wait until then, or they would distract from a refusal to start. */
   serve(gateway: Gateway, context: HttpContext): void {
-    if (this.#security !== null) this.#served = { context, security: this.#security, gateway }
+    if (this.#security === null) return
+    this.#served = { context, security: this.#security, gateway }
+    const { closedBecause, restriction, warning } = this.#security.policy
+    if (closedBecause !== null)
+      this.#warn('http.restricted', `HTTP serves only the health probes: ${closedBecause}`)
+    else if (restriction !== null) this.#warn('http.restricted', restriction)
+    if (warning !== null) this.#warn('http.insecure', warning)
   }
 
   /**
@@ -165,6 +166,10 @@ export class HttpPort {
     this.#ipv6?.close()
     this.#sockets.destroyAll()
     await Promise.all([closed, this.#externalPort?.close(), this.drain(0)])
+  }
+
+  #warn(event: EventName<'warn'>, message: string): void {
+    this.#options.onEvent({ level: 'warn', event, message })
   }
 
   async #drain(graceMs: number): Promise<void> {

@@ -70,7 +70,8 @@ t.test('a broker does not start without an authorizer, unless it is told to igno
   await brokers.start(1, { set: authorizer })
   await brokers.client(1).admin().createAcls(acls)
   await brokers.stop(1)
-  await t.rejects(brokers.start(1), refusal, 'a restarted broker')
+  await t.rejects(brokers.start(1, { http }), refusal, 'a restarted broker')
+  t.strictSame(nodesWith(brokers, 'http.restricted'), [], 'no warning distracts from the cause')
 
   await brokers.start(1, { set: { 'lograft.acls.ignore': true } })
   t.strictSame(nodesWith(brokers, 'acl.not.enforced'), [1])
