@@ -14,14 +14,14 @@ const skip = await enterOwnNetwork()
 const timeout = 300_000
 t.setTimeout(timeout)
 
-t.test('the cluster forms, and admits no broker without its secret', { skip, timeout }, async (t) => {
+t.test('the cluster forms over TLS, and admits no broker without its key', { skip, timeout }, async (t) => {
   const hosts = join(newDirectory(t), 'hosts')
-  writeFileSync(hosts, [1, 2, 3, 4].map((n) => `${addressOf(n)} broker${n}\n`).join(''))
+  writeFileSync(hosts, [1, 2, 3, 4, 5, 6].map((n) => `${addressOf(n)} broker${n}\n`).join(''))
   execFileSync('mount', ['--bind', hosts, '/etc/hosts'])
 
   const page = readFileSync(new URL('../../../docs/deployment.md', import.meta.url), 'utf8')
   const recipe = /^## Three brokers\n.*?^```sh\n(.*?)^```/ms.exec(page)?.[1] ?? ''
-  // Each machine has a /var/lib of its own, and all share the current directory, as if the secret had been copied.
+  // Each machine has a /var/lib of its own, and all share the current directory, as if the files had been copied.
   const onEachMachine = (command: string): string =>
     [1, 2, 3]
       .map((n) => {
@@ -37,20 +37,30 @@ t.test('the cluster forms, and admits no broker without its secret', { skip, tim
     /^lograft start (?:.*\\\n)*.*/m,
     (start) => onEachMachine(start) + untilReady,
   )
+  // The stranger's certificate has the right subject, but a key of its own.
   const checks = `
 ~~~sh
-lograft start --node-id 4 --host broker4 --join broker1:9093 --no-http --set lograft.peer.allow.anonymous=true 2> broker4.log &
+lograft start --node-id 4 --host broker4 --join broker1:9093 --no-http --set lograft.peer.allow.anonymous=true \\
+  --data-dir plain 2> plain.log &
+mkdir stranger
+(cd stranger; ${/^\(umask.*?^END$/ms.exec(recipe)?.[0]}
+  openssl x509 -in ../peer.pem -out trusted.pem
+  exec lograft start --node-id 5 --host broker5 --join broker1:9093 --no-http --config peer.properties \\
+    --set listener.name.controller.ssl.truststore.location=trusted.pem --data-dir data 2> ../stranger.log) &
+lograft start --node-id 6 --host broker6 --join broker1:9093 --no-http --config peer.properties --data-dir added 2> added.log &
 ~~~
 ~~~console
-$ grep cluster.admission.waits broker4.log
-...secret...
-$ grep -h security.open broker[123].log | grep -c 'port for other brokers' || true
-0
-$ stat -c %a peer-secret
+$ grep -c cluster.admission.waits plain.log stranger.log | grep -vc ':0$'
+2
+$ grep peer.refused broker1.log
+...peer.refused...
+$ grep -h security.open broker[123].log | grep -o '"msg":"the [a-z]* [A-Za-z]*' | uniq
+"msg":"the listener PLAINTEXT
+$ stat -c %a peer.pem
 600
-$ lograft cluster status --bootstrap broker1:9092 | grep -c 'broker[0-9]:9092'
-3
+$ lograft cluster status --bootstrap broker1:9092 | grep -o 'broker[0-9]:9092' | sort | paste -sd ' '
+broker1:9092 broker2:9092 broker3:9092 broker6:9092
 ~~~
 `
-  t.equal(await runPage(t, `~~~sh\n${commands}~~~\n${checks}`, { lograft: lograftCommand }, 60_000), 4)
+  t.equal(await runPage(t, `~~~sh\n${commands}~~~\n${checks}`, { lograft: lograftCommand }, 120_000), 5)
 })
