@@ -46,9 +46,16 @@ export function handler<A extends AnyApi>(
     isPipelined?: boolean
     releasesFrame?: boolean
     refuse?: (error: ErrorFields) => ResponseInput<A>
+    /** Whether the handler holds rows that grow with the broker's state while it awaits something (`buildWide`). */
+    isWide?: boolean | ((request: RequestOf<A>) => boolean)
   } = {},
 ): ApiHandler {
-  const handleAllowed = withCopyGuard(api, guard, handle)
+  const { isWide = false } = options
+  const handleInTurn: typeof handle = (request, context) =>
+    (typeof isWide === 'boolean' ? isWide : isWide(request))
+      ? context.buildWide(api.name, () => handle(request, context))
+      : handle(request, context)
+  const handleAllowed = withCopyGuard(api, guard, isWide === false ? handle : handleInTurn)
   return {
     api,
     isPipelined: options.isPipelined ?? false,

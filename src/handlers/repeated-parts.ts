@@ -14,14 +14,14 @@ import { checkRepeats, mapBounded } from './request-parts.ts'
 export async function describeParts<Part, Row>(
   parts: readonly Part[],
   keyOf: (part: Part) => string,
-  context: Pick<RequestContext, 'chargeEntries'>,
+  context: Pick<RequestContext, 'chargeEntries' | 'buildWide'>,
   describe: (part: Part) => Promise<Row>,
 ): Promise<Row[]> {
   const keys = parts.map(keyOf)
   checkRepeats(keys)
   const seen = new Set<string>()
   let previous: Promise<unknown> = Promise.resolve()
-  return await mapBounded([...parts.entries()], ([at, part]) => {
+  const describeAt = ([at, part]: [number, Part]): Promise<Row> => {
     const key = keys[at] ?? ''
     if (!seen.has(key)) {
       seen.add(key)
@@ -34,5 +34,10 @@ export async function describeParts<Part, Row>(
     })
     previous = repeated
     return repeated
-  })
+  }
+  const describeAll = () => mapBounded([...parts.entries()], describeAt)
+  // Repetitions can make any of these responses as wide as the limit, so all APIs take turns with them.
+  return await (new Set(keys).size < keys.length
+    ? context.buildWide('repetitions', describeAll)
+    : describeAll())
 }

@@ -47,6 +47,12 @@ export interface RequestContext {
    */
   readonly chargeEntries: (entries: number) => void
   /**
+   * Runs `build` when few other responses of this kind are being built, and memory for responses is free. It is for
+   * a response that grows with the broker's state, so that the entries of the request do not account for it.
+   * @throws Refused if the connection has closed meanwhile
+   */
+  readonly buildWide: <T>(kind: string, build: () => T | Promise<T>) => Promise<T>
+  /**
    * Whether the request may stay in memory for as long as its client chooses. If not, it must respond now. A fetch
    * without records then calls `delayResponse`, or its client would ask again at once.
    */

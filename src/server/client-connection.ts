@@ -18,6 +18,7 @@ import type { RequestOrigin } from '../base/request-origin.ts'
 import type { Listener } from '../config/listeners.ts'
 import { ProduceOrder, type ProducerConnection } from '../handlers/produce-order.ts'
 import { type MemoryShortage, unknownSoftware } from '../handlers/request-context.ts'
+import { isInMemory } from '../io/deferred-bytes.ts'
 import type { LoopBudget } from '../io/loop-budget.ts'
 import type { Connection } from '../io/world.ts'
 import type { SaslListener } from '../security/authentication/sasl-listener.ts'
@@ -157,6 +158,10 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
     connection.readInto = () => this.#decoder.readInto
     connection.onDrain = () => this.#drained()
     connection.onClose = () => this.#closed()
+  }
+
+  get isClosed(): boolean {
+    return this.#state.kind === 'closed'
   }
 
   get origin(): RequestOrigin {
@@ -340,14 +345,11 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
     try {
       const response = this.#dispatch.run(frame, route, this)
       const complete = (encoded: EncodedResponse): void => {
-        metrics.count(
-          route.handler.api,
-          clock.monotonic() - startedMs,
-          frame.length,
-          sizeOf(encoded?.buffers ?? []),
-        )
+        const bytes = sizeOf(encoded?.buffers ?? [])
+        metrics.count(route.handler.api, clock.monotonic() - startedMs, frame.length, bytes)
         if (route.handler.releasesFrame) release(frame)
-        this.#complete(request, encoded)
+        if (this.#hasMemoryFor(route, encoded, bytes)) this.#complete(request, encoded)
+        else this.#fail(unreadResponses(bytes), request)
       }
       if (response instanceof Promise) {
         response.then(complete, (error: unknown) => this.#fail(error, request))
@@ -356,6 +358,16 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
     } catch (error) {
       this.#fail(error, request)
     }
+  }
+
+  /** Charges a large response that its handler has not limited to the free memory, as a fetch does. */
+  #hasMemoryFor({ handler }: Route, response: EncodedResponse, bytes: number): boolean {
+    if (bytes <= shortBytes || handler.isPipelined || this.#reservedBytes > 0 || this.isClosed) return true
+    if (response === null || response.references.length > 0 || !response.buffers.every(isInMemory))
+      return true
+    if (!this.#listener.responseMemory.tryCharge(bytes)) return false
+    this.#reservedBytes = bytes
+    return true
   }
 
   /**
@@ -524,6 +536,13 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
       ...details,
     })
   }
+}
+
+function unreadResponses(bytes: number): Refused {
+  return new Refused(
+    'BROKER_NOT_AVAILABLE',
+    `no memory is free for a response of ${bytes} bytes, because clients do not read theirs (lograft.responses.bytes.max)`,
+  )
 }
 
 /** The event for an error that closes a connection. @param route undefined when the stream itself is at fault */

@@ -17,6 +17,7 @@ import { type ApiHandler, noResponse, type RequestContext } from '../handlers/ha
 import type { RequestQuota } from '../handlers/request-context.ts'
 import { errorFields } from '../handlers/request-parts.ts'
 import type { ResponsePart } from '../io/deferred-bytes.ts'
+import { Semaphore } from '../io/waiting.ts'
 import { ApiVersions } from '../protocol/apis/api-versions.ts'
 import { decodeRequestHeader, encodeResponseHeader, peekApi } from '../protocol/header.ts'
 import type { AnyApi } from '../protocol/notation.ts'
@@ -32,6 +33,7 @@ export interface Caller {
   readonly software: RequestContext['software']
   readonly produceOrder: RequestContext['produceOrder']
   readonly throttle?: Pick<Throttle, 'meter'>
+  readonly isClosed?: boolean
 }
 
 export interface Route {
@@ -54,10 +56,15 @@ const noQuota: RequestQuota = {
   mutate: (_partitions, _whenExceeded, act) => act(),
 }
 
+/** The wide responses of one kind that are built at a time. One of them can take a tenth of the heap. */
+const wideResponsesMax = 2
+
 export class Dispatch {
   readonly decoded: DecodedRequests
   readonly #broker: Broker
   readonly #byKey: ReadonlyMap<number, ApiHandler>
+  /** Each kind has its own line, so that one whose coordinator or leader is down delays no other. */
+  readonly #wideLines = new Map<string, Semaphore>()
 
   constructor(broker: Broker, handlers: readonly ApiHandler[]) {
     this.#broker = broker
@@ -153,6 +160,7 @@ export class Dispatch {
       reserve: caller.reserve,
       memoryShortage: caller.memoryShortage,
       chargeEntries: (entries) => decoded.increase(charge, entries),
+      buildWide: (kind, build) => this.#buildWide(kind, caller, build),
       admitWait: () => decoded.moveToWaiting(charge),
       delayResponse: (maxWaitMs) => {
         delayMs = maxWaitMs
@@ -179,6 +187,18 @@ export class Dispatch {
     }
     meter?.handled()
     return response instanceof Promise ? response.then(respond, fail) : respond(response)
+  }
+
+  #buildWide<T>(kind: string, caller: Caller, build: () => T | Promise<T>): Promise<T> {
+    const line = this.#wideLines.get(kind) ?? new Semaphore(wideResponsesMax)
+    this.#wideLines.set(kind, line)
+    return line.run(async () => {
+      if (caller.isClosed === true) throw new Refused('NETWORK_EXCEPTION', 'the client has disconnected')
+      // Wait for a callback of its own: by then the previous response is encoded and counted, and other work has had a turn.
+      await this.#broker.loopBudget.admit()
+      await caller.memoryShortage?.()?.admitBatch()
+      return await build()
+    })
   }
 
   /** The purgatory ends the delay early when the connection closes or the broker stops. */

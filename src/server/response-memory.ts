@@ -22,6 +22,9 @@ const batchBytes = 1024 * 1024
 /** The longest wait for memory, well below the request timeouts of clients. */
 const waitMsMax = 5000
 
+/** Fetches alone stay below this multiple of the share. */
+const overflowRatio = 5 / 4
+
 export interface StalledResponses {
   /** Moves what it can to the spool. Must not reject. */
   evict(): Promise<void>
@@ -84,6 +87,16 @@ export class ResponseMemory {
     const charged = Math.max(granted, Math.min(bytes, batchBytes))
     this.#reservedBytes += charged
     return { granted, charged }
+  }
+
+  /**
+   * Charges a finished response that has reserved nothing, unless far more than the share waits for clients already. That
+   * happens when responses are built faster than the spool takes them. The caller releases what is charged.
+   */
+  tryCharge(bytes: number): boolean {
+    if (this.#reservedBytes + this.#queuedBytes >= this.bytesMax * overflowRatio) return false
+    this.#reservedBytes += bytes
+    return true
   }
 
   release(charged: number): void {

@@ -110,6 +110,7 @@ export function startCluster(placements: Readonly<Record<string, string>>) {
       },
     },
     event: () => {},
+    loopBudget: { admit: async () => {} },
   } as unknown as Broker
   const dispatch = new Dispatch(broker, apiHandlers)
   return {

@@ -135,6 +135,7 @@ export function startGroups(settings: Partial<GroupSettings> = {}, options: { pa
         Promise.reject(new Refused('COORDINATOR_NOT_AVAILABLE', 'there are no transactions here')),
     },
     settings: { get: () => 1500, heapShare: () => Infinity },
+    loopBudget: { admit: async () => {} },
     leaders: { of: () => leader },
     partition: () => ({ replica: { fault: null, epoch: 7, leaderId: leader.leaderId } }),
     absence: () => ({ durationMs: Number.POSITIVE_INFINITY, isAnnounced: false }),

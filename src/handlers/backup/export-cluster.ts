@@ -26,4 +26,5 @@ export const exportClusterHandler = handler(
         })),
       }
     }, withoutCluster),
+  { isWide: true },
 )

@@ -8,8 +8,12 @@ import { catchRefused, noError } from '../request-parts.ts'
 import { exportGroupsAccess, withoutImage } from './access.ts'
 import { readyLeader } from './ready-leader.ts'
 
-export const exportGroupsHandler = handler(ExportGroups, exportGroupsAccess, ({ index }, { broker }) =>
-  catchRefused(async () => ({ ...noError, image: await committedImage(broker, index) }), withoutImage),
+export const exportGroupsHandler = handler(
+  ExportGroups,
+  exportGroupsAccess,
+  ({ index }, { broker }) =>
+    catchRefused(async () => ({ ...noError, image: await committedImage(broker, index) }), withoutImage),
+  { isWide: true },
 )
 
 /** @throws Refused */

@@ -34,31 +34,36 @@ interface RequestedPartition {
   readonly index: number
 }
 
-export const electLeadersHandler = handler(ElectLeaders, electLeadersAccess, async (request, context) => {
-  const { electionType: type, timeoutMs, topicPartitions } = request
-  const { clock } = context.broker.world
-  const endMs = clock.monotonic() + timeoutMs * timeShare
-  const isForAll = topicPartitions === null
-  const partitions = isForAll ? allPartitions(context) : requestedPartitions(topicPartitions)
-  if (type !== preferred && type !== unclean) {
-    const unknown = new Refused('INVALID_REQUEST', `${type} is not an election type`)
-    const rows = isForAll ? [] : partitions
-    return response(
-      unknown,
-      rows.map((partition) => ({ ...partition, error: errorFields(unknown) })),
-    )
-  }
-  const rows = await mapBounded(partitions, async (partition) => ({
-    ...partition,
-    error: await catchRefused(
-      () => elect(partition, type, context, Math.min(transferMaxMs, endMs - clock.monotonic())),
-      (error): ErrorFields => error,
-    ),
-  }))
-  // In response to a request for all partitions, omit those that needed no election.
-  const needless = errorCode('ELECTION_NOT_NEEDED')
-  return response(null, isForAll ? rows.filter(({ error }) => error.errorCode !== needless) : rows)
-})
+export const electLeadersHandler = handler(
+  ElectLeaders,
+  electLeadersAccess,
+  async (request, context) => {
+    const { electionType: type, timeoutMs, topicPartitions } = request
+    const { clock } = context.broker.world
+    const endMs = clock.monotonic() + timeoutMs * timeShare
+    const isForAll = topicPartitions === null
+    const partitions = isForAll ? allPartitions(context) : requestedPartitions(topicPartitions)
+    if (type !== preferred && type !== unclean) {
+      const unknown = new Refused('INVALID_REQUEST', `${type} is not an election type`)
+      const rows = isForAll ? [] : partitions
+      return response(
+        unknown,
+        rows.map((partition) => ({ ...partition, error: errorFields(unknown) })),
+      )
+    }
+    const rows = await mapBounded(partitions, async (partition) => ({
+      ...partition,
+      error: await catchRefused(
+        () => elect(partition, type, context, Math.min(transferMaxMs, endMs - clock.monotonic())),
+        (error): ErrorFields => error,
+      ),
+    }))
+    // In response to a request for all partitions, omit those that needed no election.
+    const needless = errorCode('ELECTION_NOT_NEEDED')
+    return response(null, isForAll ? rows.filter(({ error }) => error.errorCode !== needless) : rows)
+  },
+  { isWide: ({ topicPartitions }) => topicPartitions === null },
+)
 
 function requestedPartitions(
   topics: NonNullable<RequestOf<typeof ElectLeaders>['topicPartitions']>,

@@ -25,6 +25,7 @@ export const describeGroupsHandler = handler(
     const describeGroup = (groupId: string) => describe(groupId, operationsOf(groupId), context)
     return { groups: await describeParts(request.groups, String, context, describeGroup) }
   },
+  { isWide: true },
 )
 
 async function describe(

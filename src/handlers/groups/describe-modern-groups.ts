@@ -29,6 +29,7 @@ export const consumerGroupDescribeHandler = handler(
       },
       memberType: member.profile.classic === null ? memberTypes.consumer : memberTypes.classic,
     })),
+  { isWide: true },
 )
 
 export const shareGroupDescribeHandler = handler(
@@ -36,6 +37,7 @@ export const shareGroupDescribeHandler = handler(
   shareGroupDescribeAccess,
   (request, context) =>
     describeGroups('share', request, context, (member) => describeMember(member, context.broker)),
+  { isWide: true },
 )
 
 async function describeGroups<Row>(

@@ -12,28 +12,33 @@ import { handler } from '../handler.ts'
 import { listGroupsAccess } from './access.ts'
 import { coordinatorError } from './group-coordinator.ts'
 
-export const listGroupsHandler = handler(ListGroups, listGroupsAccess, async (request, { broker }) => {
-  if (!(await areCoordinatorsAvailable(broker, groupsTopicName, broker.coordinators)))
-    return { errorCode: errorCode('COORDINATOR_NOT_AVAILABLE'), groups: [] }
-  const found = await Promise.all(broker.coordinators.all().map(groupsOf))
-  const failed = found.find((part): part is ErrorName => typeof part === 'string')
-  if (failed !== undefined) return { errorCode: errorCode(failed), groups: [] }
-  const matches = (value: string, filter: readonly string[]) =>
-    filter.length === 0 || filter.some((accepted) => accepted.toLowerCase() === value.toLowerCase())
-  const groups = (found as readonly (readonly GroupListing[])[])
-    .flat()
-    .map(({ groupId, protocolType, phase, groupType }) => ({
-      groupId,
-      protocolType,
-      groupState: phase,
-      groupType: groupType ?? 'classic',
-    }))
-    .filter(
-      ({ groupState, groupType }) =>
-        matches(groupState, request.statesFilter) && matches(groupType, request.typesFilter),
-    )
-  return { errorCode: 0, groups }
-})
+export const listGroupsHandler = handler(
+  ListGroups,
+  listGroupsAccess,
+  async (request, { broker }) => {
+    if (!(await areCoordinatorsAvailable(broker, groupsTopicName, broker.coordinators)))
+      return { errorCode: errorCode('COORDINATOR_NOT_AVAILABLE'), groups: [] }
+    const found = await Promise.all(broker.coordinators.all().map(groupsOf))
+    const failed = found.find((part): part is ErrorName => typeof part === 'string')
+    if (failed !== undefined) return { errorCode: errorCode(failed), groups: [] }
+    const matches = (value: string, filter: readonly string[]) =>
+      filter.length === 0 || filter.some((accepted) => accepted.toLowerCase() === value.toLowerCase())
+    const groups = (found as readonly (readonly GroupListing[])[])
+      .flat()
+      .map(({ groupId, protocolType, phase, groupType }) => ({
+        groupId,
+        protocolType,
+        groupState: phase,
+        groupType: groupType ?? 'classic',
+      }))
+      .filter(
+        ({ groupState, groupType }) =>
+          matches(groupState, request.statesFilter) && matches(groupType, request.typesFilter),
+      )
+    return { errorCode: 0, groups }
+  },
+  { isWide: true },
+)
 
 /** Lists a coordinator's groups. One that has just lost its leadership lists none, as its successor has them. */
 async function groupsOf(coordinator: GroupExecutor): Promise<readonly GroupListing[] | ErrorName> {

@@ -26,6 +26,7 @@ export const describeProducersHandler = handler(
       }),
     }
   },
+  { isWide: true },
 )
 
 function describe(broker: Broker, topic: string, partitionIndex: number) {

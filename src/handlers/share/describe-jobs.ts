@@ -6,11 +6,15 @@ import { noError } from '../request-parts.ts'
 import { describeJobsAccess } from './access.ts'
 import { askShareCoordinator } from './share-coordinator.ts'
 
-export const describeJobsHandler = handler(DescribeJobs, describeJobsAccess, ({ groupId }, context) =>
-  askShareCoordinator(
-    context,
-    groupId,
-    async () => ({ ...noError, ...(await jobsOfGroup(context.broker, groupId)) }),
-    (error) => ({ ...error, deadLetterTopic: null, topics: [] }),
-  ),
+export const describeJobsHandler = handler(
+  DescribeJobs,
+  describeJobsAccess,
+  ({ groupId }, context) =>
+    askShareCoordinator(
+      context,
+      groupId,
+      async () => ({ ...noError, ...(await jobsOfGroup(context.broker, groupId)) }),
+      (error) => ({ ...error, deadLetterTopic: null, topics: [] }),
+    ),
+  { isWide: true },
 )

@@ -45,6 +45,7 @@ export const describeShareGroupOffsetsHandler = handler(
       ),
     }
   },
+  { isWide: true },
 )
 
 async function describeOffsets(

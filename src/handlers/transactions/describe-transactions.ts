@@ -20,6 +20,7 @@ export const describeTransactionsHandler = handler(
       ),
     }
   },
+  { isWide: true },
 )
 
 async function describe(transactionalId: string, { broker }: RequestContext): Promise<Described> {

@@ -39,6 +39,7 @@ export const listTransactionsHandler = handler(
       return { errorCode: errorCode(coordinatorError(error)), unknownStateFilters, transactionStates: [] }
     }
   },
+  { isWide: true },
 )
 
 /** @throws Refused INVALID_REGULAR_EXPRESSION */
