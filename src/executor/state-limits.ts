@@ -6,7 +6,7 @@
  */
 import { Refused } from '../base/errors.ts'
 import { type StateKind, shareCeilings } from '../config/heap-shares.ts'
-import type { Growth } from '../machines/footprint.ts'
+import { crowdedRatio, type Growth } from '../machines/footprint.ts'
 
 interface Usage {
   readonly measuredBytes: number
@@ -44,6 +44,9 @@ export class StateLimits {
         usage = { measuredBytes: measure(share), measuredMs: nowMs, addedBytes: 0, isStale: false }
         this.#usages.set(kind, usage)
       }
+      const isCrowded = usage.measuredBytes + usage.addedBytes + bytes > share * crowdedRatio
+      if (isCrowded && growth.whenCrowded !== undefined)
+        return this.admit(growth.whenCrowded(), nowMs, measure)
       if (usage.measuredBytes + bytes > bytesMax) return limitReached(kind, share)
     }
     if (usage === undefined) return null

@@ -15,6 +15,8 @@ export interface Footprint<State, Command, Change> {
   ): Growth | null
 }
 
+export const crowdedRatio = 3 / 4
+
 export interface Growth {
   readonly kind: StateKind
   /** The added bytes; 0 or negative when the decision replaces something that is at least as large. */
@@ -32,4 +34,6 @@ export interface Growth {
    * removed makes room at once. This suits state that changes rarely.
    */
   readonly isStrict?: boolean
+  /** Returns the growth that applies once `crowdedRatio` of the share may be in use. It may walk the whole state. */
+  readonly whenCrowded?: () => Growth
 }

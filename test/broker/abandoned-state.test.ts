@@ -24,8 +24,8 @@ interface Member {
   readonly generationIdOrMemberEpoch: number
 }
 
-async function startSmall(t: Test): Promise<Node> {
-  const node = await Node.start(t, { settings: { ...floodSettings, heapBytesMax: 10_000_000 } })
+async function startSmall(t: Test, heapBytesMax = 10_000_000): Promise<Node> {
+  const node = await Node.start(t, { settings: { ...floodSettings, heapBytesMax } })
   await node.createTopic('wide', width)
   await node.commit('standalone', 'wide', 1)
   await new TransactionalProducer(node, 2).findCoordinator()
@@ -119,6 +119,26 @@ t.test('new groups with members start beside abandoned groups that had none', as
   t.equal(await commitAs(node, await joinConsumer(node, 'consumer')), 0)
   t.equal((await node.inTime(node.ask(ShareGroupHeartbeat, heartbeat('share', 0)))).errorCode, 0)
   t.equal(await node.committed('gone-0', 'wide'), 1, 'nothing is evicted')
+})
+
+t.test('groups with long metadata lock out only themselves', async (t) => {
+  const node = await startSmall(t, 8_000_000)
+  const grow = async (groupId: string) => {
+    const member = await joinClassic(node, groupId)
+    const commitMore = (_: unknown, n: number) => commitAs(node, member, width, 'x'.repeat(100 * (n + 1)))
+    return { member, ...(await untilRefused(node, commitMore, 40)) }
+  }
+  const { member, accepted, error } = await grow('first')
+  t.equal(error, 'POLICY_VIOLATION')
+  t.match(
+    node.events.find(({ event }) => event === 'memory.limit')?.message,
+    /"first" .* limit for one group/,
+  )
+  t.equal(await commitAs(node, member, width, 'y'.repeat(100 * accepted)), 0, 'it still replaces its offsets')
+  t.equal(await commit(node, 'without members'), 0)
+
+  for (const groupId of ['second', 'third', 'fourth']) await grow(groupId)
+  t.equal(await commitAs(node, await joinConsumer(node, 'with members')), 0, 'they leave the reserve')
 })
 
 t.test('abandoned long transactional ids leave space for transactions', async (t) => {

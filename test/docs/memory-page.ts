@@ -71,9 +71,13 @@ Each of the four partitions of \`__consumer_offsets\` has a quarter of both shar
 
 - A subscription that members share counts once, so 400 members on 200 topics take less than 1 MiB.
 - One group may fill three quarters of its partition's part, which is about 2,000 such members. Beyond that, only its own new members are rejected.
-- Groups that take less than 1/16 of the part may exceed it by a quarter, so they still join beside large ones.
-- Assignments never keep a group's own members out, and count against others only up to the limit for one group. SyncGroup is admitted
-  whatever the share holds, unless the assignments of a partition's classic groups approach eight times its part.
+- One client, known by its address and client id, may fill three quarters with small groups. So the table needs several clients.
+- A small group takes less than 1/16 of the part. Such groups may exceed the part by a quarter, except those of an address that has filled three quarters of it.
+- A join reserves room for a classic assignment: eight times what the member is charged, which exceeds its metadata by over 5 KB. SyncGroup is never rejected
+  within a group's reservation, up to 48 MiB. Larger assignments need a free eighth of their size in the part, and may total six times the part in one group.
+- Assignments never keep a group's own members out, and count against others only up to the limit for one group.
+
+The metadata of one group's offsets may fill half of its partition's part, which is 4 KB for about 680 partitions. Beyond that, only its own commits of more metadata are rejected.
 
 ## The sum
 
@@ -91,6 +95,8 @@ A request waits if it would take more than a quarter of what is free in \`decode
 A fetch that would take more than a quarter of what is free in \`waiting_fetches\` is not woken by new records. If it finds none, it gets an empty response
 after half a second, or up to five seconds if very many partitions wait like this, but within its own maximum wait. A Fetch in a session counts only the partitions that it lists, and a ShareFetch all of its session.
 
+Requests that list or describe groups, transactions or producers, or fetch all offsets of a group, can have wide responses. The broker builds two at a time for each API.
+
 ## Slow clients
 
 | when | the broker |
@@ -98,6 +104,7 @@ after half a second, or up to five seconds if very many partitions wait like thi
 | unread responses take a quarter of their share | sends records in pieces that follow each client's speed, down to 16 KiB. A slow consumer gets fewer partitions in each response |
 | responses take half of their share | moves unread bytes to the spool. This mainly concerns share groups, compacted topics and tiered records |
 | responses fill their share | lets a fetch of such records wait, and responds without them after five seconds |
+| responses exceed their share by a quarter | closes a connection instead of queuing a response of more than 64 KiB that has no records, and logs \`request.refused\` |
 | incomplete requests take half of their share | moves those older than a second to the spool as they arrive; from three quarters, all of them |
 | requests fill their share | stops reading from connections whose last or current request has 16 KiB or more |
 

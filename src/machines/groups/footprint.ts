@@ -18,6 +18,14 @@ const producerBytes = 400
 const sharePartitionBytes = 2000
 const rangeBytes = 64
 
+/**
+ * The cluster's partitions bound the offsets of a group, but not their metadata. That may take this fraction of a
+ * coordinator's part, which is too little to start the eviction of other groups.
+ */
+const metadataRatioMax = 1 / 2
+/** A group with more metadata than this fraction of the part gets no reserve for further metadata. */
+const smallMetadataRatio = 1 / 16
+
 export const groupsFootprint: Footprint<GroupsState, GroupCommand, GroupChange> = {
   measure: (state, kind) => (kind === 'group members' ? measureMembers(state) : measureOffsets(state)),
   measureCharged: (state, kind, bytesMax) =>
@@ -26,7 +34,7 @@ export const groupsFootprint: Footprint<GroupsState, GroupCommand, GroupChange> 
     switch (command.type) {
       case 'commitOffsets':
       case 'commitTransactionalOffsets':
-        return commitGrowth(state, command)
+        return commitGrowth(state, command, bytesMaxOf('committed offsets'))
       case 'endTransaction':
         return required(state.producers.has(command.producerId) ? 0 : producerBytes)
       case 'storeStartPositions':
@@ -106,6 +114,7 @@ function newGroupBytes({ groups }: Readonly<GroupsState>, groupId: string): numb
 function commitGrowth(
   state: Readonly<GroupsState>,
   command: Extract<GroupCommand, { type: CommitOffsetsCommand['type'] | 'commitTransactionalOffsets' }>,
+  bytesMax: number,
 ): Growth {
   const { groupId } = command
   const record = state.groups.get(groupId)
@@ -114,6 +123,7 @@ function commitGrowth(
   let bytes =
     isFirst && record !== undefined ? storedGroupBytes(groupId, record) : newGroupBytes(state, groupId)
   let addsOffset = false
+  let addedMetadata = 0
   for (const { name, partitions } of command.topics) {
     const known = record?.offsets.get(name)
     if (known === undefined) bytes += topicBytes + textBytes(name)
@@ -122,13 +132,34 @@ function commitGrowth(
       // Count the first pending offset of a partition in place of the committed one that it is about to replace.
       const replaced = pending?.has(index) === true ? undefined : known?.get(index)
       addsOffset ||= replaced === undefined
-      bytes += 2 * metadata.length + (replaced === undefined ? offsetBytes : -2 * replaced.metadata.length)
+      if (replaced === undefined) bytes += offsetBytes
+      addedMetadata += 2 * (metadata.length - (replaced?.metadata.length ?? 0))
     }
   }
+  bytes += addedMetadata
+  const metadataBytes = addedMetadata > 0 ? addedMetadata + storedMetadataBytes(record) : 0
+  if (metadataBytes > metadataRatioMax * bytesMax) {
+    const refusal =
+      `the metadata of the offsets of group ${JSON.stringify(groupId)} would take more than ` +
+      `${Math.floor(metadataRatioMax * bytesMax)} bytes, the limit for one group: commit shorter metadata, or give all ` +
+      'brokers a larger heap (NODE_OPTIONS=--max-old-space-size=MB)'
+    return { kind: 'committed offsets', bytes, refusal }
+  }
+  if (metadataBytes > smallMetadataRatio * bytesMax) return offsetsGrowth(state, bytes, 'ordinary')
   const hasMembers = ((record?.modern ?? state.live.get(groupId))?.members.size ?? 0) > 0
   if (isFirst) return offsetsGrowth(state, bytes, hasMembers ? 'joined' : 'ordinary')
   // A consumer that assigns its own partitions is no member, but its topics grow too.
   return offsetsGrowth(state, bytes, hasMembers || addsOffset ? 'established' : 'ordinary')
+}
+
+function storedMetadataBytes(record: GroupRecord | undefined): number {
+  let length = 0
+  const add = (offsets: ReadonlyMap<number, CommittedOffset>): void => {
+    for (const { metadata } of offsets.values()) length += metadata.length
+  }
+  record?.offsets.forEach(add)
+  for (const partitions of record?.pending.values() ?? []) partitions.forEach(add)
+  return 2 * length
 }
 
 /** @param priority applies if the group is new */

@@ -43,6 +43,8 @@ export interface StoredMember<Bytes = MemberMetadata> {
   readonly assignment: Buffer
 }
 
+export type GroupClient = Pick<Member, 'clientId' | 'clientHost'>
+
 export interface Group {
   readonly id: string
   phase: Phase
@@ -56,6 +58,8 @@ export interface Group {
   readonly members: Map<string, Member>
   /** Ids that clients were given and have not joined with yet (KIP-394). */
   readonly pending: Set<string>
+  /** The client that was given the last pending id. */
+  applicant: GroupClient | null
   /** Members of this generation that have not sent their sync. */
   readonly unsynced: Set<string>
   /**
@@ -88,8 +92,8 @@ interface Joining {
 
 export const consumerProtocolType = 'consumer'
 
-/** The limit on the metadata of all members of a classic group, which is stored in one change. */
-export const metadataBytesMax = 64 * 1024 * 1024
+/** The limit on the metadata of all members of a classic group. One change stores it, and assignments of the same size. */
+export const metadataBytesMax = 48 * 1024 * 1024
 
 export function emptyGroup(id: string, membership: GroupMembership): Group {
   assert(membership.members.length === 0, 'a group that is not live has no members')
@@ -102,6 +106,7 @@ export function emptyGroup(id: string, membership: GroupMembership): Group {
     leader: null,
     members: new Map(),
     pending: new Set(),
+    applicant: null,
     unsynced: new Set(),
     sessions: new Map(),
     joining: null,

@@ -124,6 +124,7 @@ function joinWithoutId(draft: Draft, command: JoinCommand, token: Token): void {
     )
   } else {
     group.pending.add(freshMemberId)
+    group.applicant = { clientId: command.clientId, clientHost: command.clientHost }
     group.sessions.set(freshMemberId, now.monotonicMs + command.sessionTimeoutMs)
     draft.reply(token, { type: 'memberIdRequired', memberId: freshMemberId })
   }

@@ -1,14 +1,20 @@
 /**
- * The heap that the members of groups take, and its fair division. A join is charged for all that the member will hold
- * except its assignment. Assignments are counted once they exist, but never against the group's own members, and against
- * other groups only up to one group's limit.
+ * The heap that the members of groups take, and its fair division. A join is charged for all that the member will hold,
+ * which includes a reservation for a classic assignment. Other assignments are counted once they exist, but never against
+ * the group's own members, and against other groups only up to one group's limit.
  */
 import { textBytes } from '../../base/heap-bytes.ts'
 import { sumOf } from '../../base/sum.ts'
-import type { Growth } from '../footprint.ts'
+import { crowdedRatio, type Growth } from '../footprint.ts'
 import type { GroupChange } from './changes.ts'
 import type { GroupCommand, JoinCommand } from './commands.ts'
-import { type Group, type GroupMembership, metadataBytesMax, staticMember } from './group.ts'
+import {
+  type Group,
+  type GroupClient,
+  type GroupMembership,
+  metadataBytesMax,
+  staticMember,
+} from './group.ts'
 import { type Member, offerOf, type Protocol } from './member.ts'
 import { metadataLength, topicCount } from './metadata.ts'
 import type { Profile } from './modern/member.ts'
@@ -18,8 +24,6 @@ import { type GroupsState, simpleMembership } from './state.ts'
 const groupRatioMax = 3 / 4
 /** A group up to this fraction of the part may use a reserve beyond it. */
 const smallGroupRatio = 1 / 16
-/** The bound on the assignments of all classic groups, which are outside the heap, as a multiple of the part. */
-const assignmentsRatioMax = 8
 
 const groupBytes = 1200
 /** A member without its texts, with its session, its timers and its stored copy. */
@@ -33,15 +37,18 @@ const bufferBytes = 200
 const assignedTopicBytes = 450
 const assignedPartitionBytes = 100
 /**
- * Changes, images and the response to a group's leader repeat a shared subscription for each member. They are short-lived,
- * so each repetition is charged at this fraction, which bounds them.
+ * Bytes outside the heap are charged at this fraction, which bounds them. They are classic assignments, and the copies of a
+ * shared subscription for each member in changes, images and responses. A group's charge therefore covers assignments that
+ * are as large as the metadata of all its members.
  */
-const repetitionRatio = 1 / 16
+const offHeapRatio = 1 / 8
 
 const kind = 'group members'
+const largerHeap = 'give all brokers a larger heap (NODE_OPTIONS=--max-old-space-size=MB)'
 
 interface GroupSize {
   readonly members: number
+  /** What the assignments take beyond the reservation in `members`. */
   readonly assignments: number
 }
 
@@ -61,7 +68,7 @@ class Tally {
   }
 
   get bytes(): number {
-    return this.#bytes + this.#subscribedBytes + repetitionRatio * this.storedMetadataBytes
+    return this.#bytes + this.#subscribedBytes + offHeapRatio * this.storedMetadataBytes
   }
 
   addPending(id: string): void {
@@ -98,7 +105,7 @@ class Tally {
     this.#bytes +=
       textBytes(profile.principal) + 2 * ((profile.rackId?.length ?? 0) + (profile.assignor?.length ?? 0))
     this.#bytes +=
-      repetitionRatio * key.length + (this.#isNew(key) ? textBytes(key) + topicBytes * topics.size : 0)
+      offHeapRatio * key.length + (this.#isNew(key) ? textBytes(key) + topicBytes * topics.size : 0)
   }
 
   #isNew(part: string): boolean {
@@ -130,10 +137,13 @@ export function membersGrowth(
     const targets = changes.flatMap((change) => (change.type === 'memberTargeted' ? [change.target] : []))
     return { kind, bytes: sumOf(targets, (target) => assignedBytes(target)), isRequired: true }
   }
-  if ('groupId' in command && changes.some(({ type }) => type === 'memberStored'))
-    return joinGrowth(state, command.groupId, modernJoin(state, command.groupId, changes), bytesMax)
+  const stored = changes.find((change) => change.type === 'memberStored')
+  if ('groupId' in command && stored !== undefined) {
+    const join = modernJoin(state, command.groupId, changes)
+    return joinGrowth(state, command.groupId, join, stored.profile, bytesMax)
+  }
   if (command.type === 'join')
-    return joinGrowth(state, command.groupId, classicJoin(state, command), bytesMax)
+    return joinGrowth(state, command.groupId, classicJoin(state, command), command, bytesMax)
   const [first] = changes
   if (command.type === 'sync' && first?.type === 'groupStored')
     return syncGrowth(state, command.groupId, first.membership, bytesMax)
@@ -186,6 +196,7 @@ function joinGrowth(
   state: Readonly<GroupsState>,
   groupId: string,
   { tally, countBefore }: Join,
+  client: GroupClient,
   bytesMax: number,
 ): Growth {
   const size = sizeOf(state, groupId)
@@ -207,16 +218,17 @@ function joinGrowth(
       ...growth,
       refusal: `${name} would have more than ${metadataBytesMax} bytes of metadata: split the group`,
     }
-  if (members <= groupBytesMax || (!isNew && growth.bytes <= 0)) return growth
+  if (members <= groupBytesMax) return isNew ? forClient(state, growth, client, bytesMax) : growth
+  if (!isNew && growth.bytes <= 0) return growth
   const refusal =
     `${name} would take more than ${Math.floor(groupBytesMax)} bytes, the limit for one group: split the group, or ` +
-    'give all brokers a larger heap (NODE_OPTIONS=--max-old-space-size=MB)'
+    largerHeap
   return { ...growth, refusal }
 }
 
 /**
- * The assignments of admitted members are not subject to the share. But a group's leader may send any bytes, so there is a
- * bound far above real ones, which keeps a faulty client from exhausting the memory.
+ * Assignments within the group's reservation are never refused. But a group's leader may send any bytes, so those beyond it
+ * have to be admitted like a join.
  */
 function syncGrowth(
   state: Readonly<GroupsState>,
@@ -225,30 +237,78 @@ function syncGrowth(
   bytesMax: number,
 ): Growth {
   const size = sizeOf(state, groupId)
-  const assignments = storedAssignmentBytes(membership)
-  const growth: Growth = { kind, bytes: assignments - size.assignments, isRequired: true, isStrict: true }
-  if (assignments <= Math.max(size.members, size.assignments)) return growth
-  let freeBytes = assignmentsRatioMax * bytesMax + size.assignments
-  for (const record of state.groups.values()) freeBytes -= storedAssignmentBytes(record.membership)
-  if (assignments <= groupRatioMax * freeBytes) return growth
+  const charge = assignmentsCharge(membership)
+  const before = assignmentsCharge(state.groups.get(groupId)?.membership ?? simpleMembership)
+  const bytes = charge - Math.max(size.members, before)
+  if (bytes <= 0)
+    return { kind, bytes: bufferBytes * membership.members.length, isRequired: true, isStrict: true }
+  const priority = charge <= smallGroupRatio * bytesMax ? 'established' : 'ordinary'
+  const growth: Growth = { kind, bytes, priority, isStrict: true }
+  if (charge <= groupRatioMax * bytesMax) return forClient(state, growth, ownerOf(state, groupId), bytesMax)
   const refusal =
-    `the assignments of group ${JSON.stringify(groupId)} would take ${assignments} bytes, which is too much for this ` +
-    "broker's memory: check the user data of the group's assignor"
+    `the assignments of group ${JSON.stringify(groupId)} would take ${charge / offHeapRatio} bytes, and the limit for ` +
+    `one group is ${Math.floor((groupRatioMax * bytesMax) / offHeapRatio)}: check the user data of its assignor, or ${largerHeap}`
   return { ...growth, refusal }
 }
 
+/**
+ * Keeps a client from evading the limit for one group with many small groups. A client that varies its id is known only by
+ * its address. Others may share that, so an address loses only the reserve. A large group has a limit of its own, and counts
+ * like a small one here.
+ */
+function forClient(
+  state: Readonly<GroupsState>,
+  growth: Growth,
+  client: GroupClient | null,
+  bytesMax: number,
+): Growth {
+  if (client === null) return growth
+  const { clientId, clientHost } = client
+  const counted = (bytes: number) => Math.min(bytes, smallGroupRatio * bytesMax)
+  const whenCrowded = (): Growth => {
+    let hostBytes = counted(growth.bytes)
+    let clientBytes = hostBytes
+    for (const groupId of activeGroupIds(state)) {
+      const owner = ownerOf(state, groupId)
+      if (owner?.clientHost !== clientHost) continue
+      const bytes = counted(chargedBytes(sizeOf(state, groupId), bytesMax))
+      hostBytes += bytes
+      if (owner.clientId === clientId) clientBytes += bytes
+    }
+    const clientBytesMax = Math.floor(crowdedRatio * bytesMax)
+    if (hostBytes <= clientBytesMax) return growth
+    if (clientBytes <= clientBytesMax) return { ...growth, priority: 'ordinary' }
+    const refusal =
+      `the groups of client ${JSON.stringify(clientId)} at ${clientHost} would take more than ${clientBytesMax} bytes, ` +
+      `the limit for one client: close its unused consumers, or ${largerHeap}`
+    return { ...growth, refusal }
+  }
+  return { ...growth, whenCrowded }
+}
+
+/** A group counts for the client of its oldest member. */
+function ownerOf({ groups, live }: Readonly<GroupsState>, groupId: string): GroupClient | null {
+  const group = live.get(groupId)
+  if (group !== undefined) return group.members.values().next().value ?? group.applicant
+  return groups.get(groupId)?.modern?.members.values().next().value?.profile ?? null
+}
+
 /** Groups without members count for nothing here, so that they never keep a member from joining. */
-function sizesOf(state: Readonly<GroupsState>): GroupSize[] {
+function activeGroupIds(state: Readonly<GroupsState>): string[] {
   const groupIds = new Set(state.live.keys())
   for (const [groupId, { membership, modern }] of state.groups)
     if (membership.members.length + (modern?.members.size ?? 0) > 0) groupIds.add(groupId)
-  return [...groupIds].map((groupId) => sizeOf(state, groupId))
+  return [...groupIds]
+}
+
+function sizesOf(state: Readonly<GroupsState>): GroupSize[] {
+  return activeGroupIds(state).map((groupId) => sizeOf(state, groupId))
 }
 
 function sizeOf({ groups, live }: Readonly<GroupsState>, groupId: string): GroupSize {
   const { modern = null, membership = simpleMembership } = groups.get(groupId) ?? {}
   const stored = new Tally(groupId)
-  let assignments = storedAssignmentBytes(membership)
+  let assignments = bufferBytes * membership.members.length
   for (const member of membership.members)
     stored.addClassic(member.id, member, [{ name: '', metadata: member.metadata }])
   for (const { id, profile, target, progress } of modern?.members.values() ?? []) {
@@ -261,11 +321,12 @@ function sizeOf({ groups, live }: Readonly<GroupsState>, groupId: string): Group
   const group = live.get(groupId)
   const liveBytes = group === undefined ? 0 : liveTally(group, null).bytes
   // The stored members of a classic group stay until the next assignment, even if they have left.
-  return { members: Math.max(liveBytes, stored.count === 0 ? 0 : stored.bytes), assignments }
+  const members = Math.max(liveBytes, stored.count === 0 ? 0 : stored.bytes)
+  return { members, assignments: assignments + Math.max(0, assignmentsCharge(membership) - members) }
 }
 
-const storedAssignmentBytes = ({ members }: GroupMembership): number =>
-  sumOf(members, ({ assignment }) => bufferBytes + assignment.length)
+const assignmentsCharge = ({ members }: GroupMembership): number =>
+  offHeapRatio * sumOf(members, ({ assignment }) => assignment.length)
 
 function assignedBytes(topics: ReadonlyMap<string, readonly number[] | ReadonlyMap<number, number>>): number {
   let bytes = assignedTopicBytes * topics.size

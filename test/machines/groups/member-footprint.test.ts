@@ -4,7 +4,9 @@ import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { heapShares } from '../../../src/config/heap-shares.ts'
 import { StateLimits } from '../../../src/executor/state-limits.ts'
+import type { JoinCommand } from '../../../src/machines/groups/commands.ts'
 import { measureOffsets } from '../../../src/machines/groups/footprint.ts'
+import type { GroupClient } from '../../../src/machines/groups/group.ts'
 import { measureMembers } from '../../../src/machines/groups/member-footprint.ts'
 import { encodeSubscription } from '../../../src/protocol/consumer-protocol.ts'
 import { Client, type GroupsHarness, stabilize } from './harness.ts'
@@ -114,6 +116,51 @@ t.test('small groups have a reserve beside large ones, and a leave frees its pla
   t.equal(small(900).join().refused, undefined)
 })
 
+t.test('an admitted group syncs as much as it has joined with, whatever others have assigned', async (t) => {
+  const { harness } = limitedStage(400_000)
+  const { admitted } = fill((n) => classic(harness, n))
+  const leader = elect(admitted)
+  const greedy = namesOf(12).map((groupId, n) => elect([classic(harness, n, groupId, ['other'])]))
+  const refusals = greedy.map((other, n) => assign(other, 2_400_000 >> (n / 2)).refused)
+  t.strictSame(new Set(refusals), new Set(['POLICY_VIOLATION', undefined]))
+  t.equal(assign(leader, 2 * (leader.traits.metadata?.length ?? 0)).refused, undefined)
+})
+
+const joins = {
+  'classic members': ({ harness }, groupId, client) => harness.ask(classicJoin(groupId, client, false)),
+  'pending ids': ({ harness }, groupId, client) => harness.ask(classicJoin(groupId, client, true)),
+  'consumer members': (stage, groupId, client) => stage.heartbeat('member', 0, { groupId, ...client }),
+} satisfies Record<string, (stage: Stage, groupId: string, client: GroupClient) => unknown>
+
+function classicJoin(groupId: string, client: GroupClient, canBeSentBack: boolean): JoinCommand {
+  return {
+    ...{ type: 'join', groupId, ...client, memberId: '', instanceId: null, freshMemberId: 'member' },
+    ...{ sessionTimeoutMs: 60_000, rebalanceTimeoutMs: 60_000, canBeSentBack, canSkipAssignment: false },
+    protocolType: 'custom',
+    protocols: [{ name: 'custom', metadata: Buffer.alloc(0) }],
+  }
+}
+
+for (const [name, join] of Object.entries(joins)) {
+  t.test(`a client with ${name} in very many groups locks out only itself`, async (t) => {
+    const stage = limitedStage(200_000)
+    const flood = (clientOf: (n: number) => GroupClient) => {
+      for (let n = 0; n < 300; n++) {
+        const client = clientOf(n)
+        const { detail } = join(stage, `${client.clientHost} ${client.clientId} ${n}`, client)
+        if (detail !== undefined) return { groups: n, detail }
+      }
+      throw new Error('no group was refused')
+    }
+    const first = flood(() => ({ clientId: 'leak', clientHost: '/10.0.0.1' }))
+    t.match(first.detail, /client "leak" at \/10.0.0.1 .* the limit for one client/)
+    const sameAddress = flood((n) => ({ clientId: `leak-${n}`, clientHost: '/10.0.0.1' }))
+    t.ok(sameAddress.groups > first.groups / 4, 'other ids get the rest of the part')
+    const others = flood((n) => ({ clientId: `app-${n}`, clientHost: '/10.0.0.2' }))
+    t.ok(others.groups > first.groups / 4, 'other addresses get the reserve')
+  })
+}
+
 t.test('assignments are bounded', async (t) => {
   const { harness } = limitedStage(400_000)
   const leader = elect([classic(harness, 0)])
@@ -125,7 +172,7 @@ t.test('a classic group stays small enough to be stored, whatever the heap', asy
   const { harness } = limitedStage(Number.POSITIVE_INFINITY)
   const metadata = Buffer.alloc(2 ** 22)
   const { admitted, detail } = fill((n) => new Client(harness, `${n}`, { metadata, version: 3 }))
-  t.match({ members: admitted.length, detail }, { members: 16, detail: /bytes of metadata/ })
+  t.match({ members: admitted.length, detail }, { members: 12, detail: /bytes of metadata/ })
 })
 
 t.test('memory.md says how many ordinary groups fit', async (t) => {
