@@ -94,6 +94,7 @@ export class Balancer {
       if (!this.#isController) throw new Refused('NOT_CONTROLLER', 'this broker is not the active controller')
       return this.#status()
     })
+    calls.serve(balancerCalls.growth, () => ({ isBlocked: this.#decision?.isGrowthBlocked === true }))
   }
 
   start(): void {
@@ -136,8 +137,13 @@ export class Balancer {
     const response =
       leaderId < 0 ? undefined : await calls.call(leaderId, balancerCalls.status, {}).catch(ignoreRefusal)
     const status = response ?? unknownStatus
-    const growth = status.state === 'blocked' ? 'blocked' : 'growing'
-    return { ...status, shortTopics: shortTopics(image, this.#canGrow ? growth : 'waiting') }
+    if (!this.#canGrow) return { ...status, shortTopics: shortTopics(image, 'waiting') }
+    // The balancer may be blocked in something else, such as a drain.
+    const growth =
+      status.state === 'blocked'
+        ? await calls.call(leaderId, balancerCalls.growth, {}).catch(ignoreRefusal)
+        : undefined
+    return { ...status, shortTopics: shortTopics(image, growth?.isBlocked === true ? 'blocked' : 'growing') }
   }
 
   /** The brokers that should be controllers, as far as this broker knows. */
@@ -404,6 +410,11 @@ export class Balancer {
     }
   }
 
+  /** null while none is current. */
+  get #decision(): BalancerDecision | null {
+    return this.#review?.conditions === this.#conditions() ? this.#review.decision : null
+  }
+
   #status(): BalancerStatus {
     const { image } = this.#options
     const brokers = this.#brokers().map(({ id, presence, disk }) => ({
@@ -417,7 +428,7 @@ export class Balancer {
       const explanation = levelTooLow('the balancer', featureLevels.balancer, image.finalizedLevel)
       return { state: 'paused', explanation, waiting, brokers }
     }
-    const decision = this.#review?.conditions === this.#conditions() ? this.#review.decision : null
+    const decision = this.#decision
     const progress = { isOn: this.#isOn, hasWork: this.#hasWork, decision, running: balancerMoves(image) }
     return { ...summarize(progress), waiting, brokers }
   }

@@ -55,6 +55,8 @@ export interface BalancerDecision {
   readonly obstacles: readonly string[]
   /** So many hosts are down that their replicas and controllers are not replaced. */
   readonly isMassOutage: boolean
+  /** An outage or a lack of disk space keeps partitions from growing. */
+  readonly isGrowthBlocked: boolean
 }
 
 /** Plans for the most urgent aim that has something to do. */
@@ -72,11 +74,13 @@ export function* decide(view: BalancerView): Steps<BalancerDecision> {
   )
   const planner = new Planner(view, census, leaving)
   const { moves: urgent, obstacles } = yield* planner.evacuate()
+  let isGrowthBlocked = isMassOutage
   const decided = (moves: readonly ReasonedMove[], pause: string | null = null): BalancerDecision => ({
     moves,
     pause,
     obstacles,
     isMassOutage,
+    isGrowthBlocked,
   })
   if (isMassOutage) {
     const cause = `${missingHosts} of ${hosts} hosts are down at once (${brokerNames(missing)})`
@@ -85,6 +89,7 @@ export function* decide(view: BalancerView): Steps<BalancerDecision> {
   if (urgent.length > 0) return decided(urgent)
   const growth = yield* planner.grow()
   obstacles.push(...growth.obstacles)
+  isGrowthBlocked = growth.obstacles.length > 0
   if (growth.moves.length > 0 || !view.isEnabled) return decided(growth.moves)
   if (view.isOperatorActive || census.hasOperatorMove)
     return decided(

@@ -1,5 +1,5 @@
 /** The calls of the balancer (src/broker/balancer). They change nothing. */
-import { array, int32, int64, string, uuid } from '../notation.ts'
+import { array, bool, int32, int64, string, uuid } from '../notation.ts'
 import { peerCall } from './peer-call.ts'
 
 export const balancerCalls = {
@@ -27,4 +27,7 @@ export const balancerCalls = {
       brokers: array({ id: int32, presence: string, diskPercent: int32 }),
     },
   }),
+
+  /** To the controller, from feature level 10 on: whether growth is among the things that its balancer cannot do. */
+  growth: peerCall({ kind: 175, timeoutMs: 1000, request: {}, response: { isBlocked: bool } }),
 } as const

@@ -41,8 +41,13 @@ export function growthStatusOf(
   }
 }
 
-export function growthProblemsOf({ growing }: GrowthStatus): string[] {
-  return growing.length === 0 ? [] : [`${count(growing.length, 'topic')} still growing to three replicas`]
+/**
+ * @param isEnabled whether the feature level allows growth. Topics then wait only in the view of a broker that has yet
+ *   to hear of a running host
+ */
+export function growthProblemsOf({ growing, waiting }: GrowthStatus, isEnabled: boolean): string[] {
+  const topics = growing.length + (isEnabled ? waiting.length : 0)
+  return topics === 0 ? [] : [`${count(topics, 'topic')} still growing to three replicas`]
 }
 
 /** @param namesMax the limit on topics in each line @param isEnabled whether the feature level allows growth */

@@ -161,6 +161,31 @@ t.test('a growth without disk space is blocked until there is some', (t) =>
   }),
 )
 
+t.test('a growth does not count as blocked because a drain is', (t) =>
+  run({ hosts: '....' }, async (cluster) => {
+    await create(cluster, 'orders')
+    await cluster.start(2)
+    cluster.kill(2)
+    await cluster.admin(async (admin) => {
+      await admin.alterPartitionReassignments([{ topic: 'orders', partition: 0, replicas: [2] }])
+      await admin.drainBroker(2)
+    })
+    await cluster.start(3, 4)
+    await cluster.untilState('blocked', /until an operator's reassignment/)
+    t.strictSame(await states(cluster), { orders: 'growing' })
+  }),
+)
+
+t.test('a new topic on two hosts has a copy on each, and grows with the third host', (t) =>
+  run({ started: [1, 2] }, async (cluster) => {
+    await create(cluster, 'orders')
+    t.strictSame(await factors(cluster), { orders: '2' })
+    await cluster.start(3)
+    await untilGrown(cluster)
+    t.strictSame(await factors(cluster), { orders: '3' })
+  }),
+)
+
 t.test("after an upgrade the brokers' own topics grow, and a stored user topic keeps its factor", (t) =>
   run({ settings: { featureLevelMax: featureLevels.replicaGrowth - 1 } }, async (cluster) => {
     const { sim } = cluster

@@ -24,10 +24,11 @@ function statusOf(hosts: string, growth: Record<string, string> = {}, running = 
 }
 
 t.test('only a growth that the cluster can do is a problem', async (t) => {
-  t.strictSame(growthProblemsOf(statusOf('Abc', { a: 'blocked', b: 'waiting', c: 'kept' })), [])
-  t.strictSame(growthProblemsOf(statusOf('Abc', { a: 'growing' })), [
-    '1 topic still growing to three replicas',
+  t.strictSame(growthProblemsOf(statusOf('Abc', { a: 'blocked', b: 'waiting', c: 'kept' }), false), [])
+  t.strictSame(growthProblemsOf(statusOf('Abc', { a: 'growing', b: 'waiting', c: 'blocked' }), true), [
+    '2 topics still growing to three replicas',
   ])
+  t.strictSame(growthProblemsOf(statusOf('Abb', { a: 'waiting' }), true), [])
 })
 
 t.test('stored topics are named with the command that raises them', async (t) => {

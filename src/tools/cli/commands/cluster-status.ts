@@ -290,7 +290,10 @@ function problemsOf({
   controllersSharingHost,
   controllersWithoutVote,
   growth,
+  featureLevel,
+  balancer,
 }: Status): string[] {
+  const canGrow = (featureLevel ?? 0) >= featureLevels.replicaGrowth
   const some = (rows: readonly unknown[], what: string) =>
     rows.length === 0 ? [] : [`${count(rows.length, 'partition')} ${what}`]
   return [
@@ -303,7 +306,8 @@ function problemsOf({
     ...controllersWithoutVote.map((nodeId) => `controller ${nodeId} has no vote yet`),
     ...some(leaderless, 'without a leader'),
     ...some(underReplicated, 'under-replicated'),
-    ...growthProblemsOf(growth),
+    ...growthProblemsOf(growth, canGrow),
+    ...(canGrow && balancer === null ? ['no report of the balancer, so topics may still be growing'] : []),
     ...some(underMinInSync, 'below min.insync.replicas'),
     ...some(withoutSpace, 'without a majority that has disk space'),
     ...some(withoutMajority, 'without a majority for acks=all'),
