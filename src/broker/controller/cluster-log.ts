@@ -109,7 +109,7 @@ function remedyFor(dataDirectory: DataDirectory): string {
     `put the original files of ${path} back, restore the whole data directory from a backup, or move it away and ` +
     'start with a new one'
   if (dataDirectory.acceptedLosses.of(clusterLogName) !== undefined) return remedy
-  return `${remedy}. A lost journal, vote or barrier can be accepted, but no lost segment or image. ${advice}`
+  return `${remedy}. A lost journal, vote or barrier can be accepted, and so can damage to the last writes before a power loss, but no lost segment or image. ${advice}`
 }
 
 async function open(options: ClusterLogOptions): Promise<ClusterLog> {

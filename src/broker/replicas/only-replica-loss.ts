@@ -6,11 +6,13 @@ import { clusterLogName } from '../partitions/internal-topics.ts'
 
 /** Checks that a loss may be accepted. @throws Faulted 'bytes' when it would make the log lose future records too */
 export function checkAcceptable(
-  { lost, endOffset, isEndKnown }: Loss,
+  { lost, endOffset, isEndKnown, keepsSynced }: Loss,
   { name, settings }: { readonly name: string; readonly settings: TopicSettings },
   endOffsetMin: number,
 ): void {
-  const hasLostChanges = endOffset === 0 || lost.some(({ to }) => to > endOffset)
+  // A power loss can garble the last writes, and that must not cost the cluster. Each epoch of the controller skips a
+  // random number of producer ids, which covers an allocation among them.
+  const hasLostChanges = endOffset === 0 || (!keepsSynced && lost.some(({ to }) => to > endOffset))
   if (name === clusterLogName && hasLostChanges) {
     throw new Faulted(
       'bytes',

@@ -4,14 +4,14 @@
  */
 import type { Disk } from '../../io/world.ts'
 import * as batch from '../../records/batch.ts'
-import { beginsBatch, type HoleSearch, headerAt, placeAfter } from '../segment/batch-runs.ts'
+import { beginsBatch, type HoleSearch, headerAt, intactRun, placeAfter } from '../segment/batch-runs.ts'
 import { displacedBatches, type HoleEnd, nextIntactBatch } from '../segment/holes.ts'
 import { isZeros } from '../segment/preallocation.ts'
 import { type Readable, type ScanOptions, type ScanProblem, scanFile } from '../segment/scan.ts'
 import { type Hole, holeStub, type OffsetPosition } from '../segment/segment.ts'
 import { relativeOffsetMax } from '../segment/segment-index.ts'
 import type { BatchRun, SegmentFile } from './dump.ts'
-import { endOfLastBatch, endOfLoneEpoch, hasUnwrittenSector, isTornToEnd } from './torn-writes.ts'
+import { endOfLastBatch, hasUnwrittenSector, isTornToEnd } from './torn-writes.ts'
 import type { FlawFacts, FlawKind, Zone } from './verdict.ts'
 
 /** What the log's other files say about its segments. */
@@ -32,7 +32,7 @@ export interface SegmentFlaw extends FlawFacts {
   /** Where the segment continues or ends after them; null if nothing tells. */
   readonly to: OffsetPosition | null
   readonly problem: ScanProblem
-  /** The offset after a batch in which only the epoch is wrong. */
+  /** The offset after the batches in which only the epoch is wrong. */
   readonly nextOffset?: number
 }
 
@@ -108,9 +108,9 @@ async function flawAt(
   if (!lacksOffsets || from.offset < baseOffset) return flaw('torn', next)
   const to = next ?? (await endOfLastBatch(file, from, bounds))
   if (to === null && problem.reason === 'misplaced' && bounds.hasEpoch === true) {
-    const end = await endOfLoneEpoch(file, from)
-    // It stays unbounded, so that a log with peers truncates what may be the first batch of a lost epoch.
-    if (end !== null) return { ...flaw('corrupt', null), nextOffset: end.offset }
+    const { end } = await intactRun(file, from, { fileSize, endOffset })
+    // It stays unbounded, so that a log with peers truncates what may be the batches of a lost epoch.
+    if (end.offset > from.offset) return { ...flaw('corrupt', null), nextOffset: end.offset }
   }
   const isTorn =
     to === null

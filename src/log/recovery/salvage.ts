@@ -47,6 +47,8 @@ export interface Loss {
   readonly endOffset: number
   /** Whether the log's former end is known. If not, records from `endOffset` on may be lost as well. */
   readonly isEndKnown: boolean
+  /** Whether the log keeps everything below its recovery point, as it does when a start truncates a torn tail. */
+  readonly keepsSynced: boolean
   readonly markers: readonly ReplacedMarker[]
 }
 
@@ -123,15 +125,22 @@ class Salvage {
       clean: this.#log.clean,
     })
     const markers = await lostMarkers.plan(kept, snapshotOffset, { from: first, to: end })
+    const { recoveryPoint, clean } = this.#log
+    const synced = clean ?? (recoveryPoint?.exists === true ? recoveryPoint.durable : null)
+    const lost = gapsIn(kept, {
+      from: this.#uploadedEnd ?? controlEntries.start,
+      to: Math.max(knownEnd, end),
+    })
     return {
       segments,
       kept,
       staged,
       snapshotOffset,
       markers,
-      lost: gapsIn(kept, { from: this.#uploadedEnd ?? controlEntries.start, to: Math.max(knownEnd, end) }),
+      lost,
       endOffset: Math.max(end, (markers.at(-1)?.offset ?? -1) + 1),
-      isEndKnown: this.#log.recoveryPoint?.exists === true || this.#log.clean !== null,
+      isEndKnown: synced !== null,
+      keepsSynced: synced !== null && lost.every(({ from }) => from >= synced.offset),
     }
   }
 

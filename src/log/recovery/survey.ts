@@ -8,7 +8,6 @@ import type { DurableEnd } from '../state/recovery-point.ts'
 import type { SegmentFile } from './dump.ts'
 import { holeOf, inspectSegment, type LogBounds } from './inspection.ts'
 import type { SegmentWithStrays } from './stray-bytes.ts'
-import { confirmsEpoch } from './torn-writes.ts'
 import { verdictOn } from './verdict.ts'
 
 /** The offsets in [from, to). */
@@ -138,7 +137,12 @@ export class Survey {
     const { lastEpoch } = this.#options.controlLog.controlEntries
     const bits = batch.leaderEpoch(buffer, at) ^ lastEpoch
     if (this.#controlLogEnd === 0 || lastEpoch <= 0 || bits === 0 || (bits & (bits - 1)) !== 0) return false
-    return !confirmsEpoch(buffer, at + batch.batchSize(buffer, at), buffer, at)
+    const next = at + batch.batchSize(buffer, at)
+    return (
+      next + batch.batchHeaderSize > buffer.length ||
+      batch.baseOffset(buffer, next) !== batch.nextOffset(buffer, at) ||
+      batch.leaderEpoch(buffer, next) !== batch.leaderEpoch(buffer, at)
+    )
   }
 
   #startEpoch(buffer: Buffer, at: number): void {

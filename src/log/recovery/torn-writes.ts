@@ -29,25 +29,6 @@ export async function endOfLastBatch(
   return isInPlace && batch.recordCount(header, 0) === end.offset - from.offset ? end : null
 }
 
-/**
- * Returns the end of the intact but misplaced batch at `from`, if it has the right offset and the next header does not
- * confirm its epoch. Two batches that agree show a lost control entry or an unfinished truncation, and not damage.
- */
-export async function endOfLoneEpoch(file: Readable, from: OffsetPosition): Promise<OffsetPosition | null> {
-  const [header, end] = [await headerAt(file, from.position), await placeAfter(file, from)]
-  if (end === null || batch.baseOffset(header, 0) !== from.offset) return null
-  return confirmsEpoch(await headerAt(file, end.position), 0, header, 0) ? null : end
-}
-
-/** Whether the header at `nextAt` continues the batch at `at` in the same epoch. */
-export function confirmsEpoch(next: Buffer, nextAt: number, buffer: Buffer, at: number): boolean {
-  return (
-    nextAt + batch.batchHeaderSize <= next.length &&
-    batch.baseOffset(next, nextAt) === batch.nextOffset(buffer, at) &&
-    batch.leaderEpoch(next, nextAt) === batch.leaderEpoch(buffer, at)
-  )
-}
-
 /** Whether an unwritten sector can explain the bad batches from `place` up to the position `to`. */
 export async function hasUnwrittenSector(
   file: Readable,

@@ -167,9 +167,11 @@ function planTopic(
       const member = memberOn(members, survivor.nodeId)
       return member === undefined ? [] : copyOf(survivor, directoryOf(name, incarnationOf(member)), member)
     })
-    // Replicas with holes still vote, so a majority of them needs no recovery: they repair each other.
+    // Replicas with holes still vote, so a majority of them needs no recovery: they repair each other. The only
+    // source of a move does not open with holes.
     const newest = newestOf(found)
-    if (newest !== undefined && found.length > 1 && lossOf(newest, found, partition) === null) return null
+    const hasPeers = found.length > 1 && members.length - partition.adding.length > 1
+    if (newest !== undefined && hasPeers && lossOf(newest, found, partition) === null) return null
     const copies = usableAmong(found, topic)
     const best = newestOf(copies)
     // Leave a damaged log without other replicas to `lograft log repair`, which can keep its intact part.

@@ -1,6 +1,7 @@
 // @slow starts three brokers for each case
 /** After a power loss, a start may take damaged records for a torn write. They must not be lost silently. */
 import t from 'tap'
+import { clusterLogName } from '../../../src/broker/partitions/internal-topics.ts'
 import { segmentPath } from '../../../src/log/files/names.ts'
 import { inspect } from '../../../src/tools/recovery/inspection.ts'
 import { clusterLog, SimulatedCluster } from '../../support/simulated-cluster.ts'
@@ -141,35 +142,85 @@ t.test('an only replica reports a flipped bit as damage, and a repair gives up o
   }),
 )
 
-t.test('so does the only survivor of a recovery, until another recovery gives up the batch', (t) =>
+t.test('a recovery gives up only the corrupt last batch of an only replica that is being moved', (t) =>
   SimulatedCluster.run(three, async (cluster) => {
     await cluster.start()
-    const directory = await cluster.createTopic('orders', 3)
+    const directory = await cluster.createTopic('orders', 1)
+    const source = (await cluster.leaderNamedBy(1, 'orders'))!
+    const target = (source % 3) + 1
     await cluster.produce('orders', ['a'])
-    await cluster.untilInSync()
-    await cluster.stop()
-    await recover(cluster.clock, [cluster.machine(1)])
-    const barrier = cluster.files(1).get(`${directory}/barrier`)!
-    await cluster.start(1)
-    const acknowledged = await cluster.produce('orders', [recent[0]!])
-    await cluster.stop(1)
-    await cluster.remove(1, `${directory}/clean`, `${directory}/watermark`)
-    cluster.write(1, `${directory}/barrier`, barrier)
-    flipBit(cluster, 1, directory, 'b-bbb')
-    await cluster.start(1)
-    t.match(await damageOf(cluster), [{ topic: 'orders' }])
-    await cluster.stop(1)
-    await recover(cluster.clock, [cluster.machine(1)])
-    await cluster.start(1)
-    const offset = await cluster.produce('orders', ['f'])
-    t.ok(offset > acknowledged)
-    t.strictSame(await cluster.consume('orders'), ['0 a', `${offset} f`])
-    t.ok(
-      [...cluster.files(1)].some(
-        ([path, bytes]) => path.endsWith('.cut') && bytes?.includes('b'.repeat(1000)),
-      ),
+    await cluster.stop(source, target)
+    const barrier = cluster.files(source).get(`${directory}/barrier`)!
+    await cluster.start(source)
+    await cluster.withClient((client) =>
+      client.admin().alterPartitionReassignments([{ topic: 'orders', partition: 0, replicas: [target] }]),
     )
+    for (const value of recent.slice(0, 2)) await cluster.produce('orders', [value])
+    await cluster.stop(source)
+    await cluster.remove(source, `${directory}/clean`, `${directory}/watermark`)
+    cluster.write(source, `${directory}/barrier`, barrier)
+    flipBit(cluster, source, directory, 'c-ccc')
+    await cluster.start(source, target)
+    await cluster.until(() => cluster.events.some(({ event }) => event === 'partition.offline'))
+    await cluster.stop()
+    await recover(cluster.clock, cluster.machines)
+    await cluster.start()
+    t.strictSame(await cluster.consume('orders'), all.slice(0, 2))
   }),
+)
+
+t.test('an only controller stops at a corrupt last write of the metadata, until its loss is accepted', (t) =>
+  SimulatedCluster.run({ brokers: 1 }, async (cluster) => {
+    const directory = `partitions/${clusterLogName}`
+    await cluster.start()
+    await cluster.createTopic('orders', 1)
+    await cluster.produce('orders', ['a'])
+    await cluster.stop()
+    const barrier = cluster.files(1).get(`${directory}/barrier`)!
+    await cluster.start()
+    await cluster.createTopic('latest', 1)
+    cluster.machine(1).kill()
+    cluster.write(1, `${directory}/barrier`, barrier)
+    flipBit(cluster, 1, directory, 'latest')
+    t.match(await cluster.machine(1).start(), { message: /create the empty file/ })
+    cluster.acceptLoss(1, directory)
+    await cluster.start()
+    await cluster.produce('orders', ['b'])
+    t.strictSame(await cluster.consume('orders'), ['0 a', '1 b'])
+  }),
+)
+
+t.test(
+  'the only survivor of a recovery reports a flipped bit, until another recovery gives up the batch',
+  (t) =>
+    SimulatedCluster.run(three, async (cluster) => {
+      await cluster.start()
+      const directory = await cluster.createTopic('orders', 3)
+      await cluster.produce('orders', ['a'])
+      await cluster.untilInSync()
+      await cluster.stop()
+      await recover(cluster.clock, [cluster.machine(1)])
+      const barrier = cluster.files(1).get(`${directory}/barrier`)!
+      await cluster.start(1)
+      const acknowledged = await cluster.produce('orders', [recent[0]!])
+      await cluster.stop(1)
+      await cluster.remove(1, `${directory}/clean`, `${directory}/watermark`)
+      cluster.write(1, `${directory}/barrier`, barrier)
+      flipBit(cluster, 1, directory, 'b-bbb')
+      await cluster.start(1)
+      t.match(await damageOf(cluster), [{ topic: 'orders' }])
+      await cluster.stop(1)
+      await recover(cluster.clock, [cluster.machine(1)])
+      await cluster.start(1)
+      const offset = await cluster.produce('orders', ['f'])
+      t.ok(offset > acknowledged)
+      t.strictSame(await cluster.consume('orders'), ['0 a', `${offset} f`])
+      t.ok(
+        [...cluster.files(1)].some(
+          ([path, bytes]) => path.endsWith('.cut') && bytes?.includes('b'.repeat(1000)),
+        ),
+      )
+    }),
 )
 
 t.test('an offline command that opens the log records the doubt and keeps the bytes', (t) =>
