@@ -7,6 +7,7 @@ import { FilePool } from '../../src/log/files/file-pool.ts'
 import type { ControlEntry, Log, LogSettings } from '../../src/log/log.ts'
 import { PageCache } from '../../src/log/read/page-cache.ts'
 import type { TailKeeper } from '../../src/log/recovery/doubtful-tail.ts'
+import { type Loss, type SalvageOptions, salvageLog } from '../../src/log/recovery/salvage.ts'
 import { type LogMemory, openLog } from '../../src/log/segmented-log.ts'
 import type { SharedSpace } from '../../src/log/shared-space.ts'
 import * as batch from '../../src/records/batch.ts'
@@ -14,6 +15,7 @@ import { BatchBuilder, type BatchOptions, readRecords } from '../../src/records/
 import { SeededRandom } from '../../src/testkit/world/seeded-random.ts'
 import { SimDisk, type SimDiskOptions } from '../../src/testkit/world/sim-disk.ts'
 import { VirtualClock } from '../../src/testkit/world/virtual-clock.ts'
+import { isAboutGarbage } from '../support/garbage.ts'
 
 export const directory = '/data/topic-0'
 
@@ -47,11 +49,11 @@ export class Bench {
   space: SharedSpace | undefined
   allowsHoles = false
   readonly isReplicated: boolean
+  readonly #garbledFiles = new Set<string>()
 
   constructor(
     options: SimDiskOptions & {
       seed?: number
-      /** If false, a power loss leaves no garbage in segments, because to an only replica that is corruption. */
       isReplicated?: boolean
       settings?: Partial<LogSettings>
       openMax?: number
@@ -61,8 +63,7 @@ export class Bench {
     } = {},
   ) {
     this.isReplicated = options.isReplicated ?? true
-    const mayGarble = (path: string) => this.isReplicated || !path.endsWith('.log')
-    this.disk = new SimDisk({ clock: this.clock, canLosePower: true, mayGarble, ...options })
+    this.disk = new SimDisk({ clock: this.clock, canLosePower: true, ...options })
     this.mount = this.disk.mount()
     this.mount.mkdir(directory)
     this.disk.syncAll()
@@ -85,8 +86,20 @@ export class Bench {
   }
 
   losePower(): void {
-    this.disk.losePower(this.random)
+    for (const path of this.disk.losePower(this.random)) this.#garbledFiles.add(path)
     this.#restart()
+  }
+
+  /** Whether an only replica has refused the garbage that a power loss has left. */
+  refusesGarbage(error: unknown): boolean {
+    return !this.isReplicated && isAboutGarbage(this.#garbledFiles, String(error))
+  }
+
+  /** Does what `log repair` does. */
+  salvage(changes: Partial<SalvageOptions> = {}): Promise<Loss> {
+    const { mount: disk, files, clock } = this
+    const log = { disk, files, clock, directory, walFiles: { recordsOf: async () => [] }, onEvent() {} }
+    return salvageLog({ ...log, member: 1, endOffsetMin: 0, hasMachine: false, ...changes }, () => {})
   }
 
   #restart(): void {

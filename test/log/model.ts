@@ -140,6 +140,15 @@ export class LogModel {
     return problem
   }
 
+  /** Returns what is wrong with a salvaged log, which may differ only above the durable position; null if nothing is. */
+  async lostInSalvage(log: Log): Promise<string | null> {
+    if (log.start > this.requestedStart) return `start ${log.start} is above ${this.requestedStart}`
+    const durable = Object.assign(new LogModel(), { units: this.units.slice(0, this.durable) })
+    const wanted = durable.records(log.start)
+    const found = (await readAll(log)).slice(0, wanted.length)
+    return JSON.stringify(found) === JSON.stringify(wanted) ? null : 'the salvage has lost durable records'
+  }
+
   /** How a log without pending writes differs from the model; null if it does not. */
   async difference(log: Log): Promise<string | null> {
     const { units } = this

@@ -103,10 +103,19 @@ class Script {
     this.#powerOffAt = 1 + this.bench.random.below(12)
     this.off = this.#newOff()
     const opening = this.bench.open()
-    await Promise.race([opening.catch(() => this.off), this.off])
+    await Promise.race([
+      opening.catch((error) => (this.bench.refusesGarbage(error) ? undefined : this.off)),
+      this.off,
+    ])
     this.#powerOffAt = Number.POSITIVE_INFINITY
     this.bench.losePower()
-    this.log = await this.bench.open()
+    try {
+      this.log = await this.bench.open()
+    } catch (error) {
+      if (!this.bench.refusesGarbage(error)) throw error
+      await this.bench.salvage()
+      return await this.model.lostInSalvage(await this.bench.open())
+    }
     const problem = await this.model.adopt(this.log)
     if (problem !== null) return problem
     this.epoch()

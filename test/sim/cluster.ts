@@ -24,6 +24,8 @@ export const cloneHostOf = (nodeId: number): string => `clone-${nodeId}`
 export class Cluster extends Machines<VirtualClock> {
   readonly stateChecker: StateChecker
   readonly store: Store | undefined
+  /** Receives the events of the brokers, but not those of their clones. */
+  onBrokerEvent: (machine: Machine, event: BrokerEvent) => void = () => {}
   readonly #plan: Plan
   readonly #recorder: Recorder
   #hasClones = false
@@ -60,7 +62,6 @@ export class Cluster extends Machines<VirtualClock> {
     return {
       voters: plan.voters,
       objectStore: this.store?.of(nodeId),
-      isReplicated: (directory) => stateChecker.isReplicated(nodeId, directory),
       settings: {
         ...plan.settings,
         ...settingsFor(plan),
@@ -74,6 +75,7 @@ export class Cluster extends Machines<VirtualClock> {
       },
       onEvent: (event) => {
         recorder.trace(`n${nodeId} ${event.level} ${event.event} ${event.message}`)
+        this.onBrokerEvent(this.machine(nodeId), event)
         if (
           plan.accident !== undefined ||
           ['broker.degraded', 'log.waiting', 'partition.offline'].includes(event.event)

@@ -15,6 +15,7 @@ import { DiskReplacer } from './disk-replacement.ts'
 import { Elections } from './elections.ts'
 import type { Fault, PartitionRef, Shutdown } from './faults.ts'
 import { FileRemover } from './file-removal.ts'
+import { GarbledLogs } from './garbled-logs.ts'
 import { makeCallsLate } from './hung-disks.ts'
 import { Losses } from './life-cycle/losses.ts'
 import { Operator } from './operator.ts'
@@ -35,6 +36,7 @@ export class Injector {
   readonly #cluster: Cluster
   readonly #operator: Operator
   readonly #disks: DiskFaults
+  readonly #garbled: GarbledLogs
   readonly remover: FileRemover
   readonly replacer: DiskReplacer
   readonly upgrades: Upgrades
@@ -58,6 +60,7 @@ export class Injector {
     this.#cluster = cluster
     this.#operator = new Operator(context)
     this.#disks = new DiskFaults(context, this.#operator)
+    this.#garbled = new GarbledLogs(context)
     this.remover = new FileRemover(context, cluster.stateChecker)
     this.upgrades = new Upgrades(context)
     this.replacer = new DiskReplacer({
@@ -71,6 +74,10 @@ export class Injector {
     if (context.plan.startsAtPreviousLevel)
       for (const machine of cluster.machines) this.upgrades.install(machine, 'previous')
     cluster.stateChecker.onEvent = (event) => this.#onQuorumEvent(event)
+    cluster.onBrokerEvent = (machine, event) => {
+      if (this.#garbled.note(machine, event))
+        void sleep(context, 0).then(() => this.#restartForRepair(machine))
+    }
   }
 
   /** Resolves when the last fault is over. @param delayMs by how much every fault is later than planned */
@@ -89,6 +96,7 @@ export class Injector {
   async bringDown(machine: Machine, how: Shutdown): Promise<void> {
     this.#attempts.set(machine.nodeId, (this.#attempts.get(machine.nodeId) ?? 0) + 1)
     this.#disks.noteShutdown()
+    this.#garbled.interrupt(machine)
     if (how === 'losePower') {
       this.#context.recorder.disrupt()
       machine.losePower()
@@ -107,19 +115,36 @@ export class Injector {
     const attempt = (this.#attempts.get(nodeId) ?? 0) + 1
     this.#attempts.set(nodeId, attempt)
     while (this.#attempts.get(nodeId) === attempt) {
+      const isRepaired = !this.#garbled.awaitsRepair(machine) || (await this.#garbled.repair(machine))
+      if (!isRepaired) await sleep(this.#context, retryMs)
+      if (!isRepaired || this.#attempts.get(nodeId) !== attempt) continue
       const error = await machine.start()
-      if (error === null) return this.remover.started(machine)
+      if (error === null) {
+        this.remover.started(machine)
+        return await this.#restartForRepair(machine)
+      }
       this.#context.recorder.count('start failed')
       // Only the removal of files may damage a data directory so that the broker refuses it.
       const isRefused =
         error instanceof DataFolderRefused || (error instanceof Faulted && error.source === 'bytes')
       if (isRefused && this.remover.putBack(machine)) continue
+      if (isRefused && this.#garbled.acceptLossOfMetadata(machine, error)) {
+        await sleep(this.#context, retryMs)
+        continue
+      }
       if (isRefused && this.expectsRefusals) return
       if (isRefused || this.isHealed)
         this.#context.recorder.violate(`n${nodeId} does not start: ${String(error)}`)
       if (isRefused) return
       await sleep(this.#context, retryMs)
     }
+  }
+
+  /** Stops a broker that serves without a garbled log, so that its next start repairs that. */
+  async #restartForRepair(machine: Machine): Promise<void> {
+    if (!machine.isUp || !this.#garbled.awaitsRepair(machine)) return
+    await this.bringDown(machine, 'stop')
+    await this.bringUp(machine)
   }
 
   #begin(fault: Fault): void {

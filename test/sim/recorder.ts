@@ -30,6 +30,8 @@ export class Recorder {
   readonly quorumNames = new Map<string, string>()
   /** The partitions that have lost a majority of their disks, and so may have lost committed records. */
   readonly startedOver = new Set<string>()
+  /** See `History.gaps`. */
+  readonly gaps = new Set<string>()
   readonly policies = new Map<string, Policy>()
   readonly copies: Copy[] = []
   readonly repeatable = new Set<string>()
@@ -119,7 +121,17 @@ export class Recorder {
 
   history(): History {
     const { operations, disruptions, unsynced, policies, copies, repeatable, earlyStarts, startedOver } = this
-    return { operations, disruptions, unsynced, policies, copies, repeatable, earlyStarts, startedOver }
+    return {
+      operations,
+      disruptions,
+      unsynced,
+      policies,
+      copies,
+      repeatable,
+      earlyStarts,
+      startedOver,
+      gaps: this.gaps,
+    }
   }
 }
 

@@ -17,7 +17,7 @@
 import { setImmediate } from 'node:timers/promises'
 import { partitionName, type TopicPartition } from '../../client/base/partition.ts'
 import { loadRemoteTier } from '../../src/broker/tiering.ts'
-import { recordCount } from '../../src/records/batch.ts'
+import { baseOffset, recordCount } from '../../src/records/batch.ts'
 import { ProcessClock } from '../../src/testkit/world/process-clock.ts'
 import { SeededRandom } from '../../src/testkit/world/seeded-random.ts'
 import { VirtualClock } from '../../src/testkit/world/virtual-clock.ts'
@@ -183,7 +183,8 @@ class Simulation {
       partitions: partitionsOf(plan),
       quorumNames: recorder.quorumNames,
       checkServed: (key, batch) => {
-        const fillsGap = recorder.startedOver.has(key) && recordCount(batch, 0) === 0
+        const isLost = recorder.startedOver.has(key) || recorder.gaps.has(`${key} ${baseOffset(batch, 0)}`)
+        const fillsGap = isLost && recordCount(batch, 0) === 0
         if (recorder.unsynced.has(key) || fillsGap) return
         stateChecker.disks.served(this.#context.quorumNames.get(key) ?? key, batch, losesReplicas(plan))
       },

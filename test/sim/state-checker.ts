@@ -240,14 +240,6 @@ export class StateChecker {
     return this.#quorums.get(name)?.latest.get(node)?.member.log
   }
 
-  /** Whether the last replica in a directory of a node was one of several voters, with no change of them under way. */
-  isReplicated(node: number, directory: string): boolean {
-    return this.#membersOn(node).some(
-      ({ member, raft: { membership } }) =>
-        member.log.directory === directory && membership.voters.length > 1 && !isJoint(membership),
-    )
-  }
-
   /** Returns the replica on a node, or why it is not in service. */
   openReplica(name: string, node: number): OpenReplica | string {
     const state = this.#quorums.get(name)?.latest.get(node)

@@ -8,7 +8,6 @@ import { Reserve } from '../../src/broker/storage/reserve.ts'
 import type { ObjectStore } from '../../src/io/object-store.ts'
 import { windowsDisk } from '../../src/io/windows-disk.ts'
 import type { Clock, Disk, World } from '../../src/io/world.ts'
-import { parentOf } from '../../src/log/files/names.ts'
 import { type RunningBroker, type StartOptions, startBroker } from '../../src/main.ts'
 import { simulatedStart } from '../../src/testkit/embedded/simulated-start.ts'
 import { PausableQueue } from '../../src/testkit/world/pausable-queue.ts'
@@ -46,11 +45,6 @@ export interface MachineOptions {
   readonly onUndeclaredFile?: (path: string) => void
   /** Called for the bytes that become durable on its disk. */
   readonly onDurable?: WriteListener
-  /**
-   * Whether the log in a directory has peers. A power loss leaves garbage only in the segments of such a log, because to
-   * an only replica that is corruption, which waits for an operator.
-   */
-  readonly isReplicated?: (directory: string) => boolean
   /** Called when the process has ended. */
   readonly onProcessEnd?: () => void
   /** Whether reads, writes and syncs complete without time passing. */
@@ -101,6 +95,8 @@ export class Machine {
   onMedium: Machine['onDisk'] = null
   /** Called before each start, while the disk is as the last process has left it. */
   onStart: (() => void) | null = null
+  /** The paths of the files in which a power loss has ever left garbage. */
+  readonly garbledFiles = new Set<string>()
   readonly #options: MachineOptions & Required<Pick<MachineOptions, 'onStateChange'>>
   readonly #wall = { offsetMs: 0 }
   readonly #deviceRandom: SeededRandom
@@ -250,7 +246,7 @@ export class Machine {
   losePower(): void {
     this.#options.onStateChange(`n${this.nodeId} without power`)
     this.#end('poweredOff')
-    this.#disk.losePower(this.#options.random)
+    for (const path of this.#disk.losePower(this.#options.random)) this.garbledFiles.add(path)
   }
 
   /** Pauses the process as SIGSTOP or a stalled event loop does. */
@@ -423,7 +419,6 @@ export class Machine {
     const disk = new SimDisk({
       clock: { now: () => clock.now() + this.#wall.offsetMs },
       canLosePower: true,
-      mayGarble: (path) => !path.endsWith('.log') || this.#options.isReplicated?.(parentOf(path)) === true,
       onDurable: this.#options.onDurable,
       onOperation: (operation) => this.#operation(operation),
       ...(capacityBytes !== undefined && { capacityBytes }),

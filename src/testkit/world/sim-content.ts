@@ -121,16 +121,18 @@ export class SimContent {
     this.#pending = []
   }
 
-  /** The power fails: a random part of the pending changes reaches the disk. */
-  losePower(random: SeededRandom, mayGarble: boolean): void {
+  /** The power fails: a random part of the pending changes reaches the disk. Returns whether it has left garbage. */
+  losePower(random: SeededRandom): boolean {
+    let isGarbled = false
     if (this.#pending.length > 0) {
       const kind = random.below(4)
       if (kind === 0) this.#keepPrefix(random, this.#pending.length)
       else if (kind === 1) this.#keepPrefix(random, random.below(this.#pending.length + 1))
-      else if (kind === 2) this.#keepPages(random, mayGarble)
+      else if (kind === 2) isGarbled = this.#keepPages(random)
       this.#pending = []
     }
     this.#current = this.#durable.copy()
+    return isGarbled
   }
 
   /** Changes durable bytes without the knowledge of any process, as a failing disk does. */
@@ -152,7 +154,8 @@ export class SimContent {
     if (size > 0) this.#durable.write(torn.bytes.subarray(0, size), torn.position)
   }
 
-  #keepPages(random: SeededRandom, mayGarble: boolean): void {
+  #keepPages(random: SeededRandom): boolean {
+    let isGarbled = false
     for (const change of this.#pending) {
       if (change.kind === 'truncate') {
         if (random.chance(0.5)) this.#durable.truncate(change.size)
@@ -162,22 +165,23 @@ export class SimContent {
       while (at < change.bytes.length) {
         const position = change.position + at
         const size = Math.min(pageSize - (position % pageSize), change.bytes.length - at)
-        this.#keepPage(random, change.bytes.subarray(at, at + size), position, mayGarble)
+        if (this.#keepPage(random, change.bytes.subarray(at, at + size), position)) isGarbled = true
         at += size
       }
     }
+    return isGarbled
   }
 
-  #keepPage(random: SeededRandom, bytes: Buffer, position: number, mayGarble: boolean): void {
+  #keepPage(random: SeededRandom, bytes: Buffer, position: number): boolean {
     const fate = random.below(6)
     if (fate < 3) this.#durable.write(bytes, position)
     const grown = position + bytes.length - Math.max(position, this.#durable.size)
-    if (fate < 4 || grown <= 0) return
+    if (fate < 4 || grown <= 0) return false
     // The new size reached the disk and the data did not: the page holds zeros, or what its blocks held
     // before.
     const filling = fate === 4 ? Buffer.alloc(grown) : random.bytes(grown)
-    if (!mayGarble) filling.fill(0)
     this.#durable.write(filling, position + bytes.length - grown)
+    return fate === 5
   }
 }
 

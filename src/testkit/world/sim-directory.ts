@@ -78,15 +78,19 @@ export class SimDirectory {
     }
   }
 
-  losePower(random: SeededRandom, mayGarble: (path: string) => boolean, path = ''): void {
+  /** Returns the paths of the files in which it has left garbage, relative to this directory. */
+  losePower(random: SeededRandom): string[] {
+    const garbled: string[] = []
     for (const change of this.#pending) if (random.chance(0.5)) SimDirectory.makeDurable(change)
     this.#pending = []
     this.#entries.clear()
     for (const [name, node] of this.#durable) {
       this.#entries.set(name, node)
-      if (node instanceof SimDirectory) node.losePower(random, mayGarble, `${path}/${name}`)
-      else node.losePower(random, mayGarble(`${path}/${name}`))
+      if (node instanceof SimDirectory)
+        garbled.push(...node.losePower(random).map((path) => `${name}/${path}`))
+      else if (node.losePower(random)) garbled.push(name)
     }
+    return garbled
   }
 
   bytes(): number {

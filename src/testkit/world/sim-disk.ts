@@ -50,8 +50,6 @@ export interface SimDiskOptions {
   readonly clock?: Pick<Clock, 'now'>
   /** Whether `losePower` will be called, which costs a copy of every write. */
   readonly canLosePower?: boolean
-  /** Whether a power loss may leave garbage instead of zeros in the unwritten pages of a file. By default it may. */
-  readonly mayGarble?: (path: string) => boolean
   /** Receives each write when it becomes durable. The disk tracks durability only with `canLosePower`. */
   readonly onDurable?: WriteListener | undefined
   readonly capacityBytes?: number
@@ -110,11 +108,11 @@ export class SimDisk {
     this.locks.clear()
   }
 
-  /** Cuts the power and restores it. */
-  losePower(random: SeededRandom): void {
+  /** Cuts the power and restores it. Returns the paths of the files in which that has left garbage. */
+  losePower(random: SeededRandom): string[] {
     assert(this.#options.canLosePower === true, 'the disk was made to lose power')
     this.kill()
-    this.#root.losePower(random, this.#options.mayGarble ?? (() => true))
+    return this.#root.losePower(random).map((path) => `/${path}`)
   }
 
   /** Simulates other programs that fill the disk until `leftBytes` are free. null removes their files. */

@@ -3,10 +3,9 @@
 import t from 'tap'
 import { Faulted } from '../../../src/base/errors.ts'
 import * as names from '../../../src/log/files/names.ts'
-import { salvageLog } from '../../../src/log/recovery/salvage.ts'
 import { batchHeaderSize } from '../../../src/records/batch.ts'
 import { batchPositions } from '../../../src/records/scan.ts'
-import { append, Bench, directory, flush, readAll, segmentPath, startEpoch } from '../fixture.ts'
+import { append, Bench, flush, readAll, segmentPath, startEpoch } from '../fixture.ts'
 import { Store } from '../wal/fixture.ts'
 
 /** Changes a segment, given the positions of its batches with the offsets 1 to 3, which lie above the recovery point. */
@@ -98,10 +97,7 @@ t.test('the leading zeros of a base offset are no unwritten sector', async (t) =
 t.test('a salvage does not reuse the offset of a corrupt last batch', async (t) => {
   for (const at of [9, 12, 15, 700]) {
     const bench = await killed((bytes, batches) => flip(bytes, batches[2]! + at))
-    const { mount: disk, files, clock } = bench
-    const walFiles = { recordsOf: async () => [] }
-    const options = { disk, files, clock, walFiles, directory, member: 1, endOffsetMin: 0, onEvent() {} }
-    const { lost, endOffset } = await salvageLog({ ...options, hasMachine: false }, () => {})
+    const { lost, endOffset } = await bench.salvage()
     t.strictSame([lost, endOffset, await outcomeOf(bench)], [[{ from: 3, to: 4 }], 4, 4])
   }
 })
@@ -111,11 +107,25 @@ t.test(
   async (t) => {
     for (const index of [1, 2]) {
       const bench = await killed((bytes, batches) => flip(bytes, batches[index]! + 14), 40, 3)
-      const { mount: disk, files, clock } = bench
-      const walFiles = { recordsOf: async () => [] }
-      const options = { disk, files, clock, walFiles, directory, member: 1, endOffsetMin: 0, onEvent() {} }
-      const { lost } = await salvageLog({ ...options, hasMachine: false }, () => {})
+      const { lost } = await bench.salvage()
       t.strictSame([lost, await outcomeOf(bench)], [[{ from: 1 + 3 * index, to: 4 + 3 * index }], 10])
+    }
+  },
+)
+
+t.test(
+  'several batches with the same wrong epoch are refused, and a salvage reuses none of their offsets',
+  async (t) => {
+    for (const mask of [1, 2]) {
+      for (const first of [0, 1]) {
+        const bench = await killed((bytes, batches) => {
+          for (const at of batches.slice(first, first + 2)) flip(bytes, at + 15, mask)
+          return bytes
+        })
+        t.equal(await outcomeOf(bench), 'refused')
+        await bench.salvage()
+        t.equal(await outcomeOf(bench), 4)
+      }
     }
   },
 )

@@ -94,6 +94,7 @@ export class Store {
   openOptions: Pick<OpenLogOptions, 'allowsHoles' | 'tailKeeper' | 'purpose' | 'onEvent'> = {}
   readonly #fileBytes: number
   readonly #ringBytes: number
+  readonly #salvaged = new Set<Partition>()
   #walFiles!: WalFiles
   #wal!: WriteAheadLog
 
@@ -159,7 +160,15 @@ export class Store {
       isEnabled: () => this.isEnabled,
       onEvent: (event) => this.events.push(event),
     })
-    for (const partition of opened) await this.open(partition)
+    for (const partition of opened) {
+      await this.open(partition).catch(async (error: unknown) => {
+        // A power loss may have interrupted an earlier salvage.
+        if (this.bench.refusesGarbage(error)) this.#salvaged.add(partition)
+        if (!this.#salvaged.has(partition)) throw error
+        await this.bench.salvage({ directory: partition.directory, walFiles: this.#walFiles })
+        await this.open(partition)
+      })
+    }
   }
 
   async open(partition: Partition): Promise<void> {
@@ -237,8 +246,9 @@ export class Store {
   async #problemsAfterStart(): Promise<string[]> {
     await this.start()
     const problems: string[] = []
-    for (const { name, model, log } of this.partitions) {
-      const problem = await model.adopt(log)
+    for (const partition of this.partitions) {
+      const { name, model, log } = partition
+      const problem = await (this.#salvaged.has(partition) ? model.lostInSalvage(log) : model.adopt(log))
       if (problem !== null) problems.push(`${name}: ${problem}`)
     }
     return problems

@@ -10,18 +10,25 @@ export function* replicaDifferences({ history }: HistoryIndex): Generator<Anomal
     const [first, ...others] = copies
     if (first === undefined) continue
     const bound = Math.min(...copies.map(({ highWatermark }) => highWatermark))
+    const mayBeGap = (offset: number): boolean =>
+      history.startedOver?.has(key) === true || history.gaps?.has(`${key} ${offset}`) === true
     for (const other of others) {
-      const offset = differenceBelow(bound, first, other, history.startedOver?.has(key) === true)
+      const offset = differenceBelow(bound, first, other, mayBeGap)
       if (offset !== null)
         yield anomaly('replica-equal', key, `${first.node} and ${other.node} differ at ${offset}`)
     }
   }
 }
 
-function differenceBelow(bound: number, a: Copy, b: Copy, mayHaveGaps: boolean): number | null {
+function differenceBelow(
+  bound: number,
+  a: Copy,
+  b: Copy,
+  mayBeGap: (offset: number) => boolean,
+): number | null {
   for (let offset = Math.max(a.start, b.start); offset < bound; offset++) {
     const left = a.records.get(offset)
-    if ((left === undefined && !mayHaveGaps) || left !== b.records.get(offset)) return offset
+    if ((left === undefined && !mayBeGap(offset)) || left !== b.records.get(offset)) return offset
   }
   return null
 }

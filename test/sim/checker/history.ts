@@ -133,6 +133,8 @@ export interface History {
   readonly earlyStarts?: ReadonlySet<string>
   /** The keys of which an operator has accepted a loss. Empty batches may replace their records. */
   readonly startedOver?: ReadonlySet<string>
+  /** The offsets that a repair has given up, as '<key> <offset>'. That excuses no loss of an acknowledged record. */
+  readonly gaps?: ReadonlySet<string>
 }
 
 export type AnomalyKind =

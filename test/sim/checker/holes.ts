@@ -6,7 +6,7 @@ export function* offsetHoles({ keys, history }: HistoryIndex): Generator<Anomaly
   for (const { key, final } of keys.values()) {
     if (final === null || history.startedOver?.has(key) === true) continue
     for (let offset = final.start; offset < final.highWatermark; offset++) {
-      if (final.offsets.has(offset)) continue
+      if (final.offsets.has(offset) || history.gaps?.has(`${key} ${offset}`) === true) continue
       yield anomaly('offset-hole', key, `nothing at ${offset}, log [${final.start}, ${final.highWatermark})`)
       break // one report for each log is enough
     }

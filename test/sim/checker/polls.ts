@@ -3,12 +3,12 @@
  * int-poll-skip and int-nonmonotonic-poll are the same within one poll. Skipped records are counted, not
  * offsets, because transactions leave holes.
  */
-import type { Anomaly, Poll } from './history.ts'
+import type { Anomaly, History, Poll } from './history.ts'
 import { anomaly, type HistoryIndex, type KeyIndex } from './history-index.ts'
 
-export function* pollOrder({ operations, keys }: HistoryIndex): Generator<Anomaly> {
+export function* pollOrder({ operations, keys, history }: HistoryIndex): Generator<Anomaly> {
   const ranks = new Map<string, Ranks>()
-  for (const view of keys.values()) ranks.set(view.key, new Ranks(view))
+  for (const view of keys.values()) ranks.set(view.key, new Ranks(view, history))
   /** The last offset, by process and key. */
   const cursors = new Map<string, number>()
   for (const operation of operations) {
@@ -58,15 +58,18 @@ class Ranks {
   /** The highest log start that a response contained. */
   readonly lastStart: number
 
-  constructor({ polls }: KeyIndex) {
+  constructor({ key, polls }: KeyIndex, { unsynced, gaps }: History) {
     this.lastStart = polls.reduce((start, { logStart }) => Math.max(start, logStart), 0)
     const offsets = new Set<number>()
     for (const { records } of polls) for (const [offset] of records) offsets.add(offset)
+    // A topic that is not synced may lose records that were read, and a repair then leaves a gap in their place.
+    const isLost = (offset: number): boolean => unsynced.has(key) && gaps?.has(`${key} ${offset}`) === true
+    for (const offset of offsets) if (isLost(offset)) offsets.delete(offset)
     this.#offsets = [...offsets].sort((a, b) => a - b)
     for (const [rank, offset] of this.#offsets.entries()) this.#rankOf.set(offset, rank)
   }
 
-  /** Returns how many offsets lie between the two. `to` must be one of them. */
+  /** Returns how many offsets lie between the two; none unless `to` is one of them. */
   between(from: number, to: number): number {
     const rank = this.#rankOf.get(to) ?? 0
     let low = 0
