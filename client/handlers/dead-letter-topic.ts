@@ -1,69 +1,135 @@
 /** Prepares the topic of the option `deadLetter`, so that it accepts every record and keeps the pending ones. */
-import { keepPendingConfig, keepPendingSinceLevel } from '../../src/protocol/queues.ts'
-import { alterConfigs, configOfEach, describeConfigs } from '../admin/admin-configs.ts'
+import {
+  keepPendingConfig,
+  keepPendingSinceLevel,
+  letterStorageConfigs,
+  queueConfig,
+} from '../../src/protocol/queues.ts'
+import { alterConfigs, type ConfigEntry, describeConfigs, ownConfigsOf } from '../admin/admin-configs.ts'
 import { featureLevelOf } from '../admin/admin-features.ts'
 import { createTopics } from '../admin/admin-topics.ts'
 import { type Configs, deadLetterBytesMax, unless } from '../admin/queue-parts.ts'
 import { asKafkaError, KafkaError } from '../base/errors.ts'
-import type { Cluster } from '../connection/cluster.ts'
+import type { Cluster, RequestTarget } from '../connection/cluster.ts'
 
 const keeping = { [keepPendingConfig]: 'true' }
+const unlimited = { 'retention.ms': '-1', 'retention.bytes': '-1' }
 const sizeLimit = { 'max.message.bytes': String(deadLetterBytesMax) }
 
-/** @throws KafkaError when the topic is compacted, or is missing and cannot be created */
-export async function prepareDeadLetterTopic(cluster: Cluster, topic: string): Promise<void> {
+type Verdict =
+  | { readonly state: 'ready' | 'compacted' }
+  | { readonly state: 'unknown'; readonly cause: KafkaError }
+  | Unprotected
+
+interface Unprotected {
+  readonly state: 'unprotected'
+  /** The configs that keep pending dead letters. */
+  readonly protection: Configs
+  /** False if the topic has no limit at present, so that nothing is lost without them. */
+  readonly expires: boolean
+  readonly own: Configs
+}
+
+/**
+ * Resolves with the id of the prepared topic, or with null if a broker of lograft has not told its configs.
+ * @throws KafkaError INVALID_CONFIG if the topic would lose dead letters; another if it is missing and cannot be created
+ */
+export async function prepareDeadLetterTopic(cluster: Cluster, topic: string): Promise<string | null> {
   const [level, { errors }] = await Promise.all([
     featureLevelOf(cluster, 'any'),
     cluster.retry(`topic ${topic}`, () => cluster.metadata.refresh([topic])),
   ])
-  const canKeep = level >= keepPendingSinceLevel
-  const isMissing = errors.get(topic) === 'UNKNOWN_TOPIC_OR_PARTITION'
   const isCreated =
-    isMissing &&
-    (await create(cluster, topic, canKeep ? keeping : { 'retention.ms': '-1', 'retention.bytes': '-1' }))
-  await cluster.topic(topic)
-  if (isCreated) return
-  await refuseCompacted(cluster, topic)
-  if (canKeep) await adopt(cluster, topic)
-}
-
-/** A failure to find out, as without DescribeConfigs, refuses nothing. */
-async function refuseCompacted(cluster: Cluster, topic: string): Promise<void> {
-  const policies = await cluster.bestEffort((brief) =>
-    configOfEach(brief, 'topic', [topic], 'cleanup.policy'),
+    errors.get(topic) === 'UNKNOWN_TOPIC_OR_PARTITION' && (await create(cluster, topic, level))
+  const { topicId } = await cluster.topic(topic)
+  if (isCreated) return topicId
+  let verdict = await inspect(cluster, topic, level, 'any')
+  // Any other broker may not have seen the last change of the configs yet.
+  if (verdict.state === 'compacted' || verdict.state === 'unprotected')
+    verdict = await inspect(cluster, topic, level, 'controller')
+  if (verdict.state === 'compacted')
+    throw new KafkaError(
+      'INVALID_CONFIG',
+      `the dead-letter topic ${topic} is compacted, so it would lose dead letters that share a key`,
+      { advice: `name a different topic, or run ${commandFor(topic, { 'cleanup.policy': 'delete' })}` },
+    )
+  if (verdict.state === 'unprotected') await protect(cluster, topic, verdict)
+  if (verdict.state !== 'unknown' || level === 0) return topicId
+  cluster.delays.warn(
+    { code: verdict.cause.code, topic },
+    `consumer: it is unknown whether topic ${topic} keeps dead letters: ${verdict.cause.message}`,
   )
-  if (policies?.get(topic)?.includes('compact') !== true) return
-  const what = `the dead-letter topic ${topic} is compacted, so it would lose dead letters that share a key`
-  throw new KafkaError('INVALID_CONFIG', what, {
-    advice: 'name a different topic, or set its cleanup.policy=delete',
-  })
+  return null
 }
 
 /** Returns false if the topic exists by now. */
-async function create(cluster: Cluster, name: string, retention: Configs): Promise<boolean> {
+async function create(cluster: Cluster, name: string, level: number): Promise<boolean> {
+  const retention = level >= keepPendingSinceLevel ? keeping : unlimited
   const configs = { 'cleanup.policy': 'delete', ...sizeLimit, ...retention }
   return (await unless('TOPIC_ALREADY_EXISTS', createTopics(cluster, [{ name, configs }], {}))) !== null
 }
 
-/** Sets the configs that an existing topic lacks. Its owner's choices stay. */
-async function adopt(cluster: Cluster, name: string): Promise<void> {
-  const topic = { type: 'topic', name } as const
+async function inspect(cluster: Cluster, name: string, level: number, from: RequestTarget): Promise<Verdict> {
   try {
-    const entries = await describeConfigs(cluster, topic, null)
-    const own = new Map(
-      entries.filter(({ source }) => source === 'topic').map((one) => [one.name, one.value]),
+    return verdictOf(
+      await describeConfigs(cluster, { type: 'topic', name }, letterStorageConfigs, from),
+      level,
     )
-    if (own.has(keepPendingConfig) || own.get('errors.deadletterqueue.group.enable') === 'true') return
-    const configs = { ...keeping, ...(!own.has('max.message.bytes') && sizeLimit) }
-    await alterConfigs(cluster, topic, configs, {}, Object.keys(configs))
-  } catch (cause) {
-    cluster.scope.throwIfCancelled()
-    const { code, message, retriable } = asKafkaError(cause)
-    if (retriable) throw cause
-    cluster.settings.logger.warn(
-      { code, topic: name },
-      `consumer: dead letters in topic ${name} expire unless it has ${keepPendingConfig}=true, which this client could ` +
-        `not ensure: set that config, and allow DescribeConfigs on the topic: ${message}`,
+  } catch (error) {
+    return { state: 'unknown', cause: finalError(cluster, error) }
+  }
+}
+
+/** @param level 0 for Apache Kafka, where the retention of an existing topic is left to its owner */
+function verdictOf(entries: readonly ConfigEntry[], level: number): Verdict {
+  const values = new Map(entries.map(({ name, value }) => [name, value ?? '']))
+  const own = ownConfigsOf(entries)
+  const policy = values.get('cleanup.policy') ?? ''
+  if (policy.includes('compact')) return { state: 'compacted' }
+  // A broker that does not list this config keeps no pending dead letters, whatever the others say.
+  const keep = values.get(keepPendingConfig)
+  const isDecided =
+    keep === 'auto' ? own['errors.deadletterqueue.group.enable'] === 'true' : keep !== undefined
+  if (level === 0 || isDecided || own[queueConfig] === 'true') return { state: 'ready' }
+  const limits = Object.entries(unlimited).filter(
+    ([name]) => policy.includes('delete') && Number(values.get(name)) >= 0,
+  )
+  if (level >= keepPendingSinceLevel)
+    return { state: 'unprotected', protection: keeping, expires: limits.length > 0, own }
+  // At these levels, a limit on the topic itself is the only way to choose that dead letters expire.
+  const inherited = limits.filter(([name]) => own[name] === undefined)
+  if (inherited.length === 0) return { state: 'ready' }
+  return { state: 'unprotected', protection: Object.fromEntries(inherited), expires: true, own }
+}
+
+async function protect(cluster: Cluster, name: string, { protection, expires, own }: Unprotected) {
+  const configs = { ...protection, ...(own['max.message.bytes'] === undefined && sizeLimit) }
+  const ifAbsent = Object.keys(configs).filter((config) => own[config] === undefined)
+  try {
+    await alterConfigs(cluster, { type: 'topic', name }, configs, {}, ifAbsent)
+  } catch (error) {
+    const cause = finalError(cluster, error)
+    if (!expires) return
+    const choice =
+      keepPendingConfig in protection ? `${keepPendingConfig}=false` : 'a limit on the topic itself'
+    throw new KafkaError(
+      'INVALID_CONFIG',
+      `pending dead letters would expire in topic ${name} unless its owner runs ${commandFor(name, protection)}, ` +
+        `which this client could not do: ${cause.message}`,
+      { cause, advice: `run that command, or let them expire by setting ${choice}` },
     )
   }
+}
+
+/** Throws an error after which the same call may succeed, and returns any other. */
+function finalError(cluster: Cluster, thrown: unknown): KafkaError {
+  cluster.scope.throwIfCancelled()
+  const error = asKafkaError(thrown)
+  if (error.retriable) throw error
+  return error
+}
+
+function commandFor(topic: string, configs: Configs): string {
+  const flags = Object.entries(configs).map(([name, value]) => `--config ${name}=${value}`)
+  return `\`lograft topic alter ${topic} ${flags.join(' ')}\``
 }

@@ -30,8 +30,11 @@ export class DeadLetters {
   readonly #groupId: string | null
   readonly #topic: string
   readonly #producer: RecordSender
+  /** The id of the topic that is known to keep dead letters. */
+  #preparedId: string | null = null
+  #preparing: Promise<string | null> | null = null
 
-  /** @throws KafkaError when the topic is missing and cannot be created */
+  /** @throws KafkaError when the topic would lose dead letters, or is missing and cannot be created */
   static async open(
     cluster: Cluster,
     createProducer: CreateProducer,
@@ -39,8 +42,10 @@ export class DeadLetters {
     topic: string,
     deliveriesMax: number,
   ): Promise<DeadLetters> {
-    await prepareDeadLetterTopic(cluster, topic)
-    return new DeadLetters(cluster, createProducer, groupId, topic, deliveriesMax)
+    const preparedId = await prepareDeadLetterTopic(cluster, topic)
+    const letters = new DeadLetters(cluster, createProducer, groupId, topic, deliveriesMax)
+    letters.#preparedId = preparedId
+    return letters
   }
 
   private constructor(
@@ -73,11 +78,14 @@ export class DeadLetters {
     const { scope, settings, delays } = this.#cluster
     const what = `consumer: offset ${offset} of ${partitionName(record)}`
     let hasDetails = true
+    let isSent = false
     while (!scope.isCancelled && isWanted()) {
       try {
         const send = () => this.#producer.send(this.#copyOf(delivery, failure, hasDetails))
         // The copy stays in the trace of its original.
-        await (this.#cluster.telemetry.instruments?.detached(send) ?? send())
+        if (!isSent) await (this.#cluster.telemetry.instruments?.detached(send) ?? send())
+        isSent = true
+        await this.#prepareAgain()
         return true
       } catch (thrown) {
         if (scope.isCancelled) break
@@ -97,6 +105,15 @@ export class DeadLetters {
       }
     }
     return false
+  }
+
+  /** A topic that was deleted and created again, as a send does by itself, has lost its configs. */
+  async #prepareAgain(): Promise<void> {
+    if (this.#cluster.metadata.lastKnownTopic(this.#topic)?.topicId === this.#preparedId) return
+    this.#preparing ??= prepareDeadLetterTopic(this.#cluster, this.#topic).finally(() => {
+      this.#preparing = null
+    })
+    this.#preparedId = await this.#preparing
   }
 
   #copyOf(delivery: Delivery, failure: FailureDescription, hasDetails: boolean) {

@@ -13,7 +13,10 @@ import type { FailureHook } from './failure-hook.ts'
  * `max.message.bytes`, the record stays unfinished until that limit is raised.
  */
 export interface DeadLetterOptions {
-  /** The consumer creates it if it is missing. On lograft, its records do not expire until they are replayed or dismissed. */
+  /**
+   * The consumer creates it if it is missing. On lograft, its records do not expire until they are replayed or dismissed:
+   * `run` configures the topic for that, or fails with INVALID_CONFIG if its user may not.
+   */
   readonly topic: string
   /**
    * The delivery after which a record that still fails goes to `topic`, by default 5. In a share group it

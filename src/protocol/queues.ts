@@ -13,6 +13,17 @@ export const autoCreatedConfig = 'lograft.auto.created'
 export const keepPendingConfig = 'lograft.dead.letters.keep'
 export const keepPendingSinceLevel = 10
 
+/** The topic configs that decide whether dead letters fit and stay. Whoever may write to the topic may describe them. */
+export const letterStorageConfigs: readonly string[] = [
+  keepPendingConfig,
+  queueConfig,
+  'errors.deadletterqueue.group.enable',
+  'cleanup.policy',
+  'retention.ms',
+  'retention.bytes',
+  'max.message.bytes',
+]
+
 export const defaultDeadLetterTopic = (queue: string): string => `dlq.${queue}`
 
 /** The level of the feature `lograft.version` that has declared queues and the start positions of subscriptions. */

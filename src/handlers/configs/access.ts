@@ -4,6 +4,7 @@ import { AlterConfigs } from '../../protocol/apis/alter-configs.ts'
 import { DescribeConfigs } from '../../protocol/apis/describe-configs.ts'
 import { IncrementalAlterConfigs } from '../../protocol/apis/incremental-alter-configs.ts'
 import { ListConfigResources } from '../../protocol/apis/list-config-resources.ts'
+import { keepPendingConfig, letterStorageConfigs } from '../../protocol/queues.ts'
 import { accessTo, type GuardContext } from '../access.ts'
 import type { ErrorFields } from '../request-parts.ts'
 import { resourceType } from './config-resource.ts'
@@ -36,10 +37,26 @@ const refused = (error: ErrorFields, { resourceType, resourceName }: Resource) =
   resourceName,
 })
 
+/**
+ * A writer of dead letters may learn whether the topic keeps them. The request has to name lograft's config for that,
+ * so that Kafka's tools are denied as they are by Kafka.
+ */
+function toDescribe(
+  resource: Resource & { readonly configurationKeys: readonly string[] | null },
+): Permission {
+  const permission = onResource('DescribeConfigs', resource)
+  const keys = resource.configurationKeys ?? []
+  const asksOfLetters =
+    resource.resourceType === resourceType.topic &&
+    keys.includes(keepPendingConfig) &&
+    keys.every((key) => letterStorageConfigs.includes(key))
+  return asksOfLetters ? { ...permission, or: onTopic('Write', resource.resourceName) } : permission
+}
+
 export const describeConfigsAccess = accessTo(DescribeConfigs).each(
   'resources',
   'results',
-  (resource) => onResource('DescribeConfigs', resource),
+  toDescribe,
   (error, resource) => ({ ...refused(error, resource), configs: [] }),
 )
 
