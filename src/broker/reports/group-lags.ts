@@ -2,8 +2,9 @@
  * Measures the lag of groups by topic, for the history. Nobody waits for the result, so the work is done in steps that
  * are far shorter than the loop's budget, with a turn of the event loop between them.
  */
+import { sumOf } from '../../base/sum.ts'
 import { listGroups } from '../../machines/groups/describe.ts'
-import { lagOf } from '../../machines/share-state/state.ts'
+import { partitionLags } from '../../machines/groups/partition-lags.ts'
 import { reportCalls } from '../../protocol/peer/report-calls.ts'
 import type { Broker } from '../broker.ts'
 import { groupsTopicName } from '../partitions/internal-topics.ts'
@@ -44,7 +45,7 @@ export async function lagsOf(broker: Broker, groups: Iterable<GroupReport>): Pro
   const offsets = new LeaderOffsets(broker)
   const lags: GroupLag[] = []
   const sizeOf = ({ topics }: GroupReport) =>
-    topics.reduce((sum, { partitions }) => sum + partitions.length, 1)
+    1 + sumOf(topics, ({ topicId }) => partitionCountOf(broker, topicId))
   for (const step of inSteps(groups, sizeOf)) {
     await offsets.load(step.flatMap(({ topics }) => topics.map(({ topicId }) => topicId)))
     for (const group of step) {
@@ -75,8 +76,8 @@ class LeaderOffsets {
   async load(wanted: readonly string[]): Promise<void> {
     const broker = this.#broker
     const missing = new Set(wanted.filter((id) => !this.#topics.has(id)))
-    for (const id of missing) this.#topics.set(id, [])
-    for (const topicIds of inSteps(missing, (id) => broker.image.topics.byId(id)?.placements.length ?? 0)) {
+    for (const id of missing) this.#topics.set(id, Array(partitionCountOf(broker, id)))
+    for (const topicIds of inSteps(missing, (id) => partitionCountOf(broker, id))) {
       await broker.loopBudget.nextTurn()
       const { items, unreported } = await gather(
         broker,
@@ -94,19 +95,17 @@ class LeaderOffsets {
     }
   }
 
-  /** As in Kafka, only share groups omit deleted records. */
+  /** Returns NaN if a leader has not reported. */
   lagIn(topicId: string, groupType: string, positions: readonly GroupPosition[]): number {
-    const logs = this.#topics.get(topicId)
-    let lag = 0
-    for (const position of positions) {
-      const log = logs?.[position.index]
-      if (log === undefined) return Number.NaN
-      lag +=
-        groupType === 'share' ? lagOf(position, log) : Math.max(0, log.highWatermark - position.endOffset)
-    }
-    return lag
+    return sumOf(
+      partitionLags(groupType, positions, this.#topics.get(topicId) ?? []),
+      (lag) => lag ?? Number.NaN,
+    )
   }
 }
+
+const partitionCountOf = ({ image }: Broker, topicId: string): number =>
+  image.topics.byId(topicId)?.placements.length ?? 0
 
 function* inSteps<Item>(items: Iterable<Item>, partitionsOf: (item: Item) => number): Generator<Item[]> {
   const step: Item[] = []

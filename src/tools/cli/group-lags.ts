@@ -2,7 +2,9 @@
 
 import type { Admin, Client, GroupListing } from '../../../client/client.ts'
 import { messageOf } from '../../base/errors.ts'
+import { sumOf } from '../../base/sum.ts'
 import { count } from './format.ts'
+import { waitingIn, withLogStarts } from './overtaken-group.ts'
 import { printWarning } from './terminal.ts'
 
 const concurrentGroups = 16
@@ -45,5 +47,11 @@ async function totalLag(admin: Admin, { groupId, type }: GroupListing): Promise<
   const offsets = await admin.groupOffsets({ groupId, members: [], ...(type === 'share' && { type }) })
   const lags = offsets.filter(({ committed }) => committed >= 0).map(({ lag }) => lag)
   if (lags.length === 0) return 'none'
-  return lags.some((lag) => lag < 0) ? 'unknown' : lags.reduce((sum, lag) => sum + lag)
+  const unstarted = await withLogStarts(
+    admin,
+    offsets.filter(({ committed }) => committed < 0),
+  )
+  const isUnknown =
+    lags.some((lag) => lag < 0) || unstarted.some(({ end, logStart }) => end !== 0 && logStart < 0)
+  return isUnknown ? 'unknown' : sumOf(lags, (lag) => lag) + sumOf(unstarted, waitingIn)
 }

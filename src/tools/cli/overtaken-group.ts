@@ -34,11 +34,13 @@ export function overtakingOf({ committed, logStart, end }: PlacedOffset): Overta
   return { logStart, deleted: logStart - committed, retained: Math.max(0, end - logStart) }
 }
 
+/** The records of a partition in which the group has no offset, and which it therefore reads from the beginning. */
+export const waitingIn = ({ committed, logStart, end }: PlacedOffset): number =>
+  committed < 0 ? Math.max(0, end - Math.max(0, logStart)) : 0
+
 /** Returns at most two warnings for each topic. A share group's lag leaves deleted records out. */
 export function lagWarnings(offsets: readonly PlacedOffset[], isShare: boolean): string[] {
   const deletedIn = (row: PlacedOffset): number => (isShare ? 0 : (overtakingOf(row)?.deleted ?? 0))
-  const waitingIn = ({ committed, logStart, end }: PlacedOffset): number =>
-    committed < 0 ? Math.max(0, end - Math.max(0, logStart)) : 0
   return [...groupByTopic(offsets)].flatMap(([topic, rows]) => {
     const warn = (countIn: (row: PlacedOffset) => number, text: (where: string, total: number) => string) => {
       const partitions = rows.filter((row) => countIn(row) > 0).map(({ partition }) => partition)

@@ -6,6 +6,7 @@ import { configOfEach } from '../../../../client/internal.ts'
 import { Refused } from '../../../base/errors.ts'
 import { groupBy } from '../../../base/maps.ts'
 import type { ClusterReports, GroupPosition, GroupReport, ListedJob } from '../../../broker/status.ts'
+import { lagAt, partitionLags } from '../../../machines/groups/partition-lags.ts'
 import { startOffsetOf } from '../../../machines/share-state/state.ts'
 import { onGroup, onTopic } from '../../../protocol/acl.ts'
 import { queueConfig } from '../../../protocol/queues.ts'
@@ -20,7 +21,7 @@ import { deliveriesOf } from './deliveries.ts'
 import { lagSecondsOf } from './lag-seconds.ts'
 import { partitionsWithLeaders, readerOf, topicMetadataOf } from './leaders.ts'
 import { pageByName } from './paging.ts'
-import { lagAt, offsetsOf, sumIfKnown, type TopicOffsets } from './topic-offsets.ts'
+import { offsetsOf, sumIfKnown, type TopicOffsets } from './topic-offsets.ts'
 
 export const groupTypeOf = ({ type }: { type: string }): Static<typeof GroupTypeName> =>
   type === 'consumer' || type === 'share' ? type : 'classic'
@@ -159,7 +160,7 @@ export function groupRoutes(app: FastifyInstance, { clock, reports }: HttpContex
       return {
         ...group,
         type: groupTypeOf(group),
-        lag: sumIfKnown(positions.map((position) => lagAt(group.type, position, offsets))),
+        lag: sumIfKnown(partitionLags(group.type, positions, offsets?.partitions ?? [])),
         partitions: positions.map((position) => progressAt(group.type, position, offsets)),
       }
     })
@@ -203,7 +204,7 @@ function withVisibleAssignments(group: GroupDescription, caller: HttpCaller): Gr
 function progressAt(groupType: string, position: GroupPosition, topic: TopicOffsets | undefined) {
   const { index } = position
   const offset = startOffsetOf(position)
-  const lag = offset < 0 ? null : lagAt(groupType, position, topic)
+  const lag = offset < 0 ? null : lagAt(groupType, position, topic?.partitions[index])
   return {
     partition: index,
     committed: offset,

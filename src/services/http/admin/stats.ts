@@ -3,6 +3,7 @@ import type { FastifyInstance } from 'fastify'
 import type { Client, TopicMetadata } from '../../../../client/client.ts'
 import { sumOf } from '../../../base/sum.ts'
 import type { GroupReport } from '../../../broker/status.ts'
+import { partitionLags } from '../../../machines/groups/partition-lags.ts'
 import { onGroup } from '../../../protocol/acl.ts'
 import { callerOf } from '../access/caller.ts'
 import { needsCluster } from '../access/route-access.ts'
@@ -14,7 +15,6 @@ import { leaderTimeoutMs, noneIfUnavailable, readerOf } from './leaders.ts'
 import { sortedPage } from './paging.ts'
 import {
   type ClusterOffsets,
-  lagAt,
   offsetsOf,
   remoteSizeOf,
   sumIfKnown,
@@ -131,7 +131,7 @@ export function consumedBy(
 function lagsOf({ type, topics }: GroupReport, offsets: ClusterOffsets): (number | null)[] {
   return topics.flatMap(({ topicId, partitions }) => {
     const topic = offsets.topics.get(topicId)
-    return topic === undefined ? [] : partitions.map((position) => lagAt(type, position, topic))
+    return topic === undefined ? [] : partitionLags(type, partitions, topic.partitions)
   })
 }
 

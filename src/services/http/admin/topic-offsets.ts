@@ -1,12 +1,8 @@
-/**
- * The offsets, sizes and rates of topics, from the reports of all brokers, and the lag of groups that follows from
- * them.
- */
+/** The offsets, sizes and rates of topics, from the reports of all brokers. */
 import type { Client, TopicMetadata } from '../../../../client/client.ts'
 import { groupBy } from '../../../base/maps.ts'
 import { sumOf } from '../../../base/sum.ts'
-import type { ClusterReports, GroupPosition, TopicReport } from '../../../broker/status.ts'
-import { lagOf } from '../../../machines/share-state/state.ts'
+import type { ClusterReports, TopicReport } from '../../../broker/status.ts'
 import { fromLeaders } from './leaders.ts'
 
 export interface LogExtent {
@@ -74,17 +70,6 @@ async function listMissing(topics: readonly TopicOffsets[], client: Client): Pro
     const partitions = byName.get(topic) ?? []
     partitions[partition] = { logStart, highWatermark: offset, bytes: null }
   }
-}
-
-/** Returns the lag; null while the high watermark is unknown. As in Kafka, only share groups omit deleted records. */
-export function lagAt(
-  groupType: string,
-  position: GroupPosition,
-  topic: TopicOffsets | undefined,
-): number | null {
-  const log = topic?.partitions[position.index]
-  if (log === undefined) return null
-  return lagOf(position, groupType === 'share' ? log : { logStart: 0, highWatermark: log.highWatermark })
 }
 
 /** The field `remoteBytes` of a response, which is absent unless the object store holds records of these logs. */

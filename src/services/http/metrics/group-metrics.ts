@@ -3,9 +3,10 @@ import type { Client } from '../../../../client/client.ts'
 import { groupBy } from '../../../base/maps.ts'
 import { sumOf } from '../../../base/sum.ts'
 import type { ClusterReports, GroupReport } from '../../../broker/status.ts'
+import { partitionLags } from '../../../machines/groups/partition-lags.ts'
 import { leaderTimeoutMs, noneIfUnavailable } from '../admin/leaders.ts'
 import { consumedBy } from '../admin/stats.ts'
-import { lagAt, offsetsOf } from '../admin/topic-offsets.ts'
+import { offsetsOf } from '../admin/topic-offsets.ts'
 import { gauge, type Metric, otherLabel } from './metric.ts'
 
 export const groupSeriesMax = 10_000
@@ -33,13 +34,14 @@ export async function groupTotals(reports: ClusterReports, client: Client): Prom
   const lags = groups.flatMap(({ groupId, type, topics }) =>
     topics.map(({ topicId, partitions }) => {
       const topic = offsets.topics.get(topicId)
-      const known = partitions.flatMap((position) => lagAt(type, position, topic) ?? [])
+      const all = partitionLags(type, partitions, topic?.partitions ?? [])
+      const known = all.filter((lag) => lag !== null)
       return {
         group: groupId,
         topic: topic?.metadata.name ?? topicId,
         lag: sumOf(known, (lag) => lag),
         known: known.length,
-        unknown: partitions.length - known.length,
+        unknown: all.length - known.length,
       }
     }),
   )
@@ -71,7 +73,7 @@ export const groupMetrics: readonly Metric<GroupTotals>[] = [
   gauge(
     'lograft_group_lag_records',
     ['group', 'topic'],
-    'Records that a group has not processed, in the partitions where it has an offset and whose leader responds. As in Kafka, it includes deleted records. In a share group it includes delayed jobs.',
+    'Records that a group has not processed, in the partitions whose leader responds. Once the group has an offset in the topic, a partition without one counts from its beginning. As in Kafka, the lag includes deleted records. In a share group it includes delayed jobs.',
     ({ lags }) => lags.filter(({ known }) => known > 0).map((series) => [series, series.lag]),
   ),
   gauge(

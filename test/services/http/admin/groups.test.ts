@@ -215,3 +215,13 @@ t.test('a group has a row for each partition of its topics, with the log start o
     ],
   })
 })
+
+t.test('the metric counts the records of an added partition', async (t) => {
+  await filled('widened')
+  await reset('wideners', { to: 'end', topics: ['widened'] })
+  await admin.createPartitions('widened', 3)
+  await producer.send({ topic: 'widened', partition: 2, value: 'x' })
+  t.strictSame(await samples(/^lograft_group_lag.*wideners/), [
+    'lograft_group_lag_records{group="wideners",topic="widened"} 1',
+  ])
+})

@@ -13,6 +13,7 @@ import type { ResponseFrom } from '../../../../src/services/http/operations/all.
 import { SeededRandom } from '../../../../src/testkit/world/seeded-random.ts'
 import { SimNet } from '../../../../src/testkit/world/sim-net.ts'
 import { VirtualClock } from '../../../../src/testkit/world/virtual-clock.ts'
+import { totalLags } from '../../../../src/tools/cli/group-lags.ts'
 import { Machine } from '../../../support/machine.ts'
 import type { SettingValues } from '../../../support/settings.ts'
 import { SimulatedCluster } from '../../../support/simulated-cluster.ts'
@@ -250,5 +251,28 @@ t.test('the jobs and failures of a queue come from all leaders, and outlast its 
     await cluster.pass(3000)
     t.match(await deliveries(), { awaitingRetry: 3, failures: { length: 4 }, unreportedBrokers: [3] })
     t.match(await get(cluster, '/api/groups/unknown/deliveries'), { status: 404 })
+  }),
+)
+
+t.test('every total lag counts the records of a partition without an offset', (t) =>
+  run({}, async (cluster) => {
+    const inList = await cluster.withClient(async (client) => {
+      const admin = client.admin()
+      const partitions = [0, 1].map((partition) => ({ topic: 'jobs', partition }))
+      for (const type of ['classic', 'share'] as const)
+        await admin.resetOffsets(type, { type, partitions, to: 1 })
+      await admin.createPartitions('jobs', 4)
+      await client
+        .producer()
+        .sendAll([3, 3, 3].map((partition) => ({ topic: 'jobs', partition, value: 'x' })))
+      await admin.deleteRecords([{ topic: 'jobs', partition: 3, before: 1 }])
+      return await totalLags(client, await admin.listGroups(), true)
+    })
+    t.strictSame(Object.fromEntries(inList), { classic: 6, share: 6 })
+    t.match(await statsOf(cluster), { lag: 12 })
+    for (const path of ['/api/stats/groups', '/api/topics/jobs/consumers'])
+      t.match(await get(cluster, path), { items: [{ lag: 6 }, { lag: 6 }] }, path)
+    await cluster.pass(15_000)
+    for (const group of ['classic', 'share']) t.strictSame(await lagsOf(cluster, group), [6], group)
   }),
 )

@@ -137,12 +137,19 @@ const ageLabel = (type: Group['type']): string => (type === 'share' ? 'Oldest jo
 
 const deletedIn = ({ committed, start }: Progress): number =>
   isKnown(committed) ? Math.max(0, start - committed) : 0
-const waitingIn = ({ committed, start, end }: Progress): number => (isKnown(committed) ? 0 : end - start)
 
-/** Says where the lag is not what the group has left to read. */
+/** The records in each partition without an offset. They count once the group has started in their topic. */
+function waitingOf(partitions: readonly Progress[]): number[] {
+  const started = new Set(partitions.filter(({ committed }) => isKnown(committed)).map(({ topic }) => topic))
+  return partitions
+    .filter(({ topic, committed, start, end }) => started.has(topic) && !isKnown(committed) && start < end)
+    .map(({ start, end }) => end - start)
+}
+
+/** Explains the parts of the lag that the table does not show. */
 function LagNotices({ partitions }: { partitions: readonly Progress[] }) {
   const deleted = sum(partitions.map(deletedIn))
-  const waiting = partitions.map(waitingIn).filter((records) => records > 0)
+  const waiting = waitingOf(partitions)
   return (
     <>
       {deleted > 0 && (
@@ -152,8 +159,8 @@ function LagNotices({ partitions }: { partitions: readonly Progress[] }) {
       )}
       {waiting.length > 0 && (
         <Notice tone="warning">
-          The group has no committed offset in {plural(waiting.length, 'partition')}, so its lag leaves out{' '}
-          {plural(sum(waiting), 'record')} there.
+          The lag includes {plural(sum(waiting), 'record')} in {plural(waiting.length, 'partition')} without a
+          committed offset.
         </Notice>
       )}
     </>
@@ -163,14 +170,12 @@ function LagNotices({ partitions }: { partitions: readonly Progress[] }) {
 function Totals({ group }: { group: Group }) {
   const { partitions } = group
   const ages = partitions.map(({ lagSeconds }) => lagSeconds).filter(isKnown)
-  const isIncomplete = partitions.some((row) =>
-    isKnown(row.committed) ? !isKnown(row.lag) : waitingIn(row) > 0,
-  )
+  const isIncomplete = partitions.some(({ committed, lag, end }) => !isKnown(isKnown(committed) ? lag : end))
   return (
     <Stats>
       <Stat label="Lag">
         {isIncomplete && <small>at least </small>}
-        {formatCount(sum(partitions.map(({ lag }) => lag)))}
+        {formatCount(sum([...partitions.map(({ lag }) => lag), ...waitingOf(partitions)]))}
       </Stat>
       <Stat label="Time behind">
         {formatDuration(ages.length === 0 ? null : ages.reduce((a, b) => Math.max(a, b)) * 1000)}
