@@ -19,6 +19,7 @@ export {
   replicasAfter,
   replicasBefore,
 } from './admin/cluster-layout.ts'
+export { type LateStart, lateStartsOf } from './admin/late-starts.ts'
 export { failuresOf, MoveExecutor } from './admin/move-executor.ts'
 export { countTargets, type Disks, planBrokers, readDisks } from './admin/move-planning.ts'
 export { partitionNames } from './admin/polling.ts'
@@ -66,6 +67,7 @@ export {
   type RecordAddress,
   replayableOf,
 } from './handlers/dead-letter-content.ts'
+export { Dismissal } from './handlers/dead-letter-dismissal.ts'
 export {
   type DeadLetter,
   deadLetterErrorOf,

@@ -5,7 +5,7 @@ import { writeHeapSnapshot } from 'node:v8'
 import { Client } from '../../client/client.ts'
 import { defaultKnobs } from '../../src/config/knobs.ts'
 import { startCluster } from '../../src/testkit/embedded/embedded.ts'
-import { dismiss, planDismissal } from '../../src/tools/cli/dead-letters/dismissal.ts'
+import { planDismissal } from '../../src/tools/cli/dead-letters/dismissal.ts'
 import { type Operation, start } from './operations.ts'
 import { type KitStage, patience, suites } from './suites.ts'
 import { measureUsage, type Resource, resources, slopeOf, type Usage, usageFrom } from './usage.ts'
@@ -122,7 +122,8 @@ async function measureOperation(
     (samples.length < plan.giveUpAfter.rounds || performance.now() < deadlineMs)
   ) {
     for (let n = 0; n < steps; n++) await step()
-    if (deadLetterTopic !== undefined) await dismiss(client, await planDismissal(client, deadLetterTopic, {}))
+    if (deadLetterTopic !== undefined)
+      await (await planDismissal(client, deadLetterTopic, {})).store(client.admin())
     await cluster.clock.advance('40d', patience)
     samples.push(measureUsage(directory))
     if (plan.snapshots !== undefined && samples.length % 3 === 0)

@@ -115,12 +115,35 @@ t.test(
     t.equal(String((await contentsOf(client, 'jobs'))[2]?.value), 'second job')
     await tab.page.reload()
     t.match((await tab.rows('Dead letters', 'Replayed'))[0]?.[4], 'Replayed')
-    await tab.field('Hide replayed').click()
+    await tab.field('Only pending').click()
     await tab.sees('1 found in 2 records.')
     await tab.link('See the original').click()
     t.equal(await tab.page.getByRole('region', { name: 'Value' }).textContent(), 'first job')
   },
 )
+
+t.test('dead letters are dismissed, also those that cannot be replayed', options, async (t) => {
+  await producer.sendAll(
+    [{}, {}, { truncated: 'true' }, {}].map((more, n) => ({
+      topic: 'hopeless',
+      value: `${n}`,
+      timestamp: 1000 * n,
+      headers: failureHeaders({ topic: 'mails', ...more }),
+    })),
+  )
+  const tab = await open(t, 'topics/hopeless')
+  await tab.field('Select offset 2 of partition 0').check()
+  t.ok(await tab.button('Replay selected').isDisabled())
+  await tab.button('Dismiss selected').click()
+  await tab.page.getByLabel('Also dismiss all records of the topic before').check()
+  await tab.button('Dismiss 1 record and all older ones').click()
+  await tab.sees('Dismissed 3 records.')
+  await tab.page.getByText('Replayed or dismissed').first().waitFor()
+  t.strictSame(
+    (await tab.rows('Dead letters')).map((row) => row[4]?.includes('dismissed')),
+    [false, true, true, true],
+  )
+})
 
 const schemas = {
   AVRO: '{"type":"record","name":"R","fields":[{"name":"cents","type":"int"}]}',

@@ -259,6 +259,19 @@ const RecordPage = Type.Object({
   gaps: Type.Array(Type.Object({ partition: Type.Integer(), from: Type.Integer(), to: Type.Integer() }), {
     description: 'offsets, from `from` to before `to`, that retention removed before they were read',
   }),
+  lateStarts: Type.Optional(
+    Type.Array(
+      Type.Object({
+        partition: Type.Integer(),
+        offset: Type.Integer(),
+        timestamp: nullableInteger({ description: 'null if no record is left' }),
+      }),
+      {
+        description:
+          'the first record of each partition that has lost its start and begins after `since`, so that it may lack records',
+      },
+    ),
+  ),
   heldBack: Type.Optional(
     Type.Array(Type.Object({ partition: Type.Integer(), from: Type.Integer(), to: Type.Integer() }), {
       description: 'offsets at the end of a partition that cannot be read until an open transaction ends',
@@ -315,7 +328,7 @@ export const recordApi = operations('records', {
     summary: 'Read records as a list, or follow them live',
     description:
       'The response header Lograft-Cursor continues a list. It is left out above 2 KiB, so use pages for more than a few ' +
-      'hundred partitions. A gap in a list is status 410. With Accept: text/event-stream the response is a live ' +
+      'hundred partitions. A gap in a list is status 410, and the header Lograft-Late-Starts counts the partitions that may lack records because they begin after `since`. With Accept: text/event-stream the response is a live ' +
       'tail, and order=newest starts it with the newest `limit` records.',
     params: TopicParams,
     query: ReadQuery,
@@ -326,7 +339,7 @@ export const recordApi = operations('records', {
     alsoProduces: {
       'application/x-ndjson': Type.String({ description: 'one record per line' }),
       'text/event-stream': Type.String({
-        description: 'records, and events of the types gap, reset and problem',
+        description: 'records, and events of the types gap, late-start, reset and problem',
       }),
     },
     errors: [404, 409, 410],
@@ -395,9 +408,36 @@ export const recordApi = operations('records', {
     },
     errors: [404, 409],
   },
+  'POST /api/topics/:topic/dismiss': {
+    id: 'dismissDeadLetters',
+    summary: 'Give up dead letters, so that replays skip them and they expire',
+    description:
+      'It marks them as a replay does, and needs Read on the topic and on the group lograft.replays.TOPIC. ' +
+      'Nothing is dismissed if a named record is missing (404).',
+    params: TopicParams,
+    body: strict({
+      records: Type.Optional(
+        Type.Array(strict({ partition: int32From(0), offset: int64From(0), timestamp: expectedTimestamp }), {
+          maxItems: 100,
+        }),
+      ),
+      before: Type.Optional(
+        pointInTime(`in each partition, all records before the first of this time or later: ${timeForms}`),
+      ),
+    }),
+    bodyBytesMax: adminBodyBytesMax,
+    responses: {
+      200: Type.Object({
+        dismissed: Type.Integer({
+          description: 'how many were pending; with `before`, offsets without a record count too',
+        }),
+      }),
+    },
+    errors: [404, 409],
+  },
   'GET /api/topics/:topic/replays': {
     id: 'getReplayMarks',
-    summary: 'Get the offsets of the dead letters that are marked as replayed',
+    summary: 'Get the offsets of the dead letters that are replayed or dismissed',
     params: TopicParams,
     responses: {
       200: Type.Array(

@@ -1,5 +1,6 @@
 /** Follows a topic from its positions on, through elections and added partitions. */
 import type { KafkaError } from '../../../../client/client.ts'
+import type { LateStart } from '../../../../client/internal.ts'
 import { nextOffset } from '../../../records/batch.ts'
 import { batchPositions } from '../../../records/scan.ts'
 import { isTransient, type OfPartition } from '../../gateway/leader-requests.ts'
@@ -11,6 +12,7 @@ import { renderedRecords, type ScannedRange, type ScanRange } from './scan-resul
 export type TailEvent =
   | { readonly type: 'record'; readonly json: Uint8Array }
   | { readonly type: 'gap'; readonly data: Gap }
+  | { readonly type: 'late-start'; readonly data: Omit<LateStart, 'topic'> }
   | { readonly type: 'reset'; readonly data: { readonly partition?: number; readonly detail: string } }
 
 interface Polled {

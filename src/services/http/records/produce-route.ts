@@ -12,6 +12,7 @@ import { type ProduceQuery, recordApi } from '../operations/records.ts'
 import { HttpProblem } from '../problem.ts'
 import { serve } from '../serve.ts'
 import { CallerSchemas } from './caller-schemas.ts'
+import { dismissRoute } from './dismiss-route.ts'
 import { resultsOf } from './produce-results.ts'
 import { recordProgram } from './record-program.ts'
 import { resendRoutes } from './resend-routes.ts'
@@ -64,6 +65,7 @@ export async function produceRoute(
   }
 
   resendRoutes(app, context, topics)
+  dismissRoute(app, context)
   sampleRoute(app, context)
   await app.register(async (scope) => {
     scope.removeAllContentTypeParsers()

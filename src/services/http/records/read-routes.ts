@@ -10,7 +10,7 @@ import { HttpProblem } from '../problem.ts'
 import { serve } from '../serve.ts'
 import { type Page, type PageSource, readPage } from './page.ts'
 import { type Bounds, boundsOf, type Gap, Positions } from './positions.ts'
-import { startOf, withTopic } from './record-read.ts'
+import { lateStartsIn, startOf, withTopic } from './record-read.ts'
 import { Tails } from './tails.ts'
 
 const json = 'application/json; charset=utf-8'
@@ -51,9 +51,11 @@ export function readRoutes(app: FastifyInstance, context: HttpContext, shutdown:
   serve(app, recordApi['GET /api/topics/:topic/records'], access, async (request, reply) => {
     const accept = request.raw.headers.accept ?? ''
     if (accept.includes('text/event-stream')) return await tails.serve(request, reply)
-    const { records, cursor } = await withTopic(context, request, reply, (source) =>
+    const { records, cursor, bounds } = await withTopic(context, request, reply, (source) =>
       readList(source, request.query),
     )
+    const lateStarts = await lateStartsIn(request, bounds)
+    if (lateStarts.length > 0) reply.header('lograft-late-starts', lateStarts.length)
     if (cursor.length <= cursorHeaderMax) reply.header('lograft-cursor', cursor)
     if (!accept.includes(ndjson)) return send(reply.type(json), records, '[', ',', ']')
     return send(reply.type(ndjson), records, '', '\n', records.length > 0 ? '\n' : '')
@@ -64,8 +66,10 @@ export function readRoutes(app: FastifyInstance, context: HttpContext, shutdown:
       const { positions, bounds } = await startOf(source, request.query)
       const previous = positions.cursor
       const heldBack = request.query.isolation === 'read_committed' ? await heldBackOf(source, bounds) : []
+      const lateStarts = await lateStartsIn(request, bounds)
       return {
         ...(await readPage(source, positions, bounds, request.query)),
+        ...(lateStarts.length > 0 && { lateStarts }),
         ...(heldBack.length > 0 && { heldBack }),
         next: positions.cursor,
         previous,
@@ -107,7 +111,7 @@ async function heldBackOf({ reader }: PageSource, { ends }: Bounds): Promise<Gap
 async function readList(
   source: PageSource,
   query: ReadQuery,
-): Promise<Pick<Page, 'records'> & { cursor: string }> {
+): Promise<Pick<Page, 'records'> & { cursor: string; bounds: Bounds }> {
   const { reader, clock } = source
   const { name, partitionCount } = reader.topic
   const isFromOffset =
@@ -123,7 +127,7 @@ async function readList(
   while (clock.monotonic() < deadlineMs) {
     const { records, more, gaps } = await readPage(source, positions, bounds, query)
     if (query.order === 'oldest' || isFromOffset) refuseGaps(name, gaps)
-    if (records.length > 0 || !more) return { records, cursor: positions.cursor }
+    if (records.length > 0 || !more) return { records, cursor: positions.cursor, bounds }
   }
   const detail = `no record was found within ${listMs / 1000} s: ${name}/records/page continues the search page by page`
   throw new HttpProblem(503, 'Search too long', detail)

@@ -1,8 +1,9 @@
 /** What all routes that read records do first: open the topic, and find the positions that the query names. */
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { KafkaError } from '../../../../client/client.ts'
-import { CancellationScope, readMarks } from '../../../../client/internal.ts'
+import { CancellationScope, type LateStart, lateStartsOf, readMarks } from '../../../../client/internal.ts'
 import { callerOf } from '../access/caller.ts'
+import { readerOf } from '../admin/leaders.ts'
 import type { HttpContext } from '../context.ts'
 import type { ReadQuery, RecordQuery } from '../operations/records.ts'
 import { HttpProblem } from '../problem.ts'
@@ -92,4 +93,16 @@ export async function startOf(
   const bounds = await boundsOf(reader, positions)
   if (query.cursor === undefined) await positions.seek(reader, query, bounds)
   return { positions, bounds }
+}
+
+/** Returns the partitions that may lack records because they begin after `since`. A cursor overrides that parameter. */
+export async function lateStartsIn(
+  request: FastifyRequest<{ Params: { topic: string }; Querystring: ReadQuery }>,
+  { starts }: Bounds,
+): Promise<Omit<LateStart, 'topic'>[]> {
+  const { since, cursor } = request.query
+  const trimmed = [...starts].filter(([, start]) => start > 0)
+  if (since === undefined || cursor !== undefined || trimmed.length === 0) return []
+  const partitions = trimmed.map(([partition]) => ({ topic: request.params.topic, partition }))
+  return (await lateStartsOf(readerOf(request), partitions, since)).map(({ topic: _, ...start }) => start)
 }

@@ -9,7 +9,7 @@ import {
   readMarks,
 } from '../../../../client/internal.ts'
 import { onGroup, onTopic } from '../../../protocol/acl.ts'
-import { replayGroupOf } from '../../../protocol/replay-marks.ts'
+import { type MarkedRange, replayGroupOf } from '../../../protocol/replay-marks.ts'
 import type { TopicDirectory } from '../../gateway/gateway.ts'
 import { unknownTopic } from '../../gateway/leader-requests.ts'
 import { callerOf, type HttpCaller } from '../access/caller.ts'
@@ -18,6 +18,7 @@ import type { HttpContext } from '../context.ts'
 import { recordApi } from '../operations/records.ts'
 import { HttpProblem } from '../problem.ts'
 import { type OperationRequest, serve } from '../serve.ts'
+import { markedRangeOf, placesOnly, toMark } from './marked-range.ts'
 import { resultsOf } from './produce-results.ts'
 import { readOne } from './read-routes.ts'
 import { recordProgram } from './record-program.ts'
@@ -38,7 +39,6 @@ const exactly = {
 /** How long an unavailable coordinator delays the response for a record that is already stored. */
 const markTimeoutMs = 5000
 
-const toMark = (topic: string) => onGroup('Read', replayGroupOf(topic))
 const needsMarks: RouteAccess = ({ topic = '' }) => onGroup('Describe', replayGroupOf(topic))
 
 export function resendRoutes(app: FastifyInstance, context: HttpContext, topics: TopicDirectory): void {
@@ -99,8 +99,11 @@ export function resendRoutes(app: FastifyInstance, context: HttpContext, topics:
     if (body.pending !== false) await requirePending(caller, params)
     const place = await context.workers.run(recordProgram, 'locateOriginal', record)
     const original = place?.topic === body.to ? await readOriginal(place, request, reply) : null
+    const range = await withTopicAs(params.topic, placesOnly, context, request, reply, (source) =>
+      markedRangeOf(source, params.partition, params.offset),
+    )
     const stored = await send({ kind: 'replay', record, original }, body.to, request, body.overwrite === true)
-    const marked = await mark(caller, params, topicId)
+    const marked = await mark(caller, params, topicId, range)
     return stored.map((one) => ({ ...one, marked }))
   })
 
@@ -124,20 +127,21 @@ async function requirePending(
     throw new HttpProblem(
       409,
       'Already replayed',
-      'the record was not sent: it is marked as replayed, and only pending: false repeats that',
+      'the record was not sent: it is marked as replayed or dismissed, and only pending: false repeats that',
     )
 }
 
 /** Returns whether the mark is stored. An error status would make the caller send the record again. */
 async function mark(
   caller: HttpCaller,
-  { topic, partition, offset }: RecordAddress,
+  { topic, partition }: RecordAddress,
   topicId: string,
+  range: MarkedRange,
 ): Promise<boolean> {
   if (!caller.may(toMark(topic))) return false
   try {
     const admin = caller.client.admin({ timeoutMs: markTimeoutMs })
-    await addMarks(admin, { topic, topicId, partition }, [{ from: offset, to: offset + 1 }])
+    await addMarks(admin, { topic, topicId, partition }, [range])
     return true
   } catch (error) {
     if (error instanceof KafkaError) return false

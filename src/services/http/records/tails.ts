@@ -8,14 +8,14 @@ import { onTopic } from '../../../protocol/acl.ts'
 import { callerOf } from '../access/caller.ts'
 import { protectiveHeaders } from '../access/cross-site.ts'
 import type { HttpContext } from '../context.ts'
-import type { ReadQuery, recordApi } from '../operations/records.ts'
+import type { recordApi } from '../operations/records.ts'
 import { HttpProblem, problemOf } from '../problem.ts'
 import type { OperationRequest } from '../serve.ts'
 import { parseCursor, parseOffsetList, topicTagOf } from './cursor.ts'
 import { follow, type TailEvent } from './follow.ts'
 import { type PageSource, readPage } from './page.ts'
 import { boundsOf, Positions } from './positions.ts'
-import { checkStart, withTopic } from './record-read.ts'
+import { checkStart, lateStartsIn, withTopic } from './record-read.ts'
 
 type TailRequest = OperationRequest<(typeof recordApi)['GET /api/topics/:topic/records']>
 
@@ -48,7 +48,7 @@ export class Tails {
     this.#count++
     try {
       await withTopic(this.#context, request, reply, async (source) => {
-        const start = tailStart(source, request.query, request.headers['last-event-id'])
+        const start = tailStart(source, request)
         reply.hijack()
         await this.#stream(request, reply.raw, source, start)
       })
@@ -102,11 +102,12 @@ export class Tails {
 }
 
 /** @throws HttpProblem for what is wrong with the request itself */
-function tailStart(source: PageSource, query: ReadQuery, lastEventId: string | undefined): TailStart {
+function tailStart(source: PageSource, request: TailRequest): TailStart {
+  const { query } = request
   const { reader } = source
   const { topic } = reader
   checkStart(query)
-  const resumed = lastEventId || query.cursor
+  const resumed = request.headers['last-event-id'] || query.cursor
   const listed = resumed === undefined ? new Map<number, number>() : parseOffsetList(resumed)
   const cursor = listed === null ? parseCursor(resumed ?? '') : null
   const isRecreated = cursor !== null && cursor.topicTag !== topicTagOf(topic.id)
@@ -128,7 +129,8 @@ function tailStart(source: PageSource, query: ReadQuery, lastEventId: string | u
     if (query.order === 'newest') await readPage(source, positions, bounds, query)
     for (const [partition, offset] of listed ?? [])
       if (bounds.ends.has(partition)) positions.set(partition, offset)
-    return []
+    if (resumed !== undefined) return []
+    return (await lateStartsIn(request, bounds)).map((data) => ({ type: 'late-start', data }))
   }
   return { positions, seek }
 }

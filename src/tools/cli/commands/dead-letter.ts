@@ -2,7 +2,7 @@
 import type { Client } from '../../../../client/client.ts'
 import { deadLetterErrorOf, hasOnlyHeaders, Originals } from '../../../../client/internal.ts'
 import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
-import { dismiss, planDismissal } from '../dead-letters/dismissal.ts'
+import { planDismissal } from '../dead-letters/dismissal.ts'
 import { Marker } from '../dead-letters/marker.ts'
 import { planReplay, type ReplayOptions, type ReplayPlan, replay } from '../dead-letters/replay.ts'
 import {
@@ -164,11 +164,11 @@ export function runDeadLetterDismiss(
 ): Promise<void> {
   return withClient(flags, async (client) => {
     const dismissal = await planDismissal(client, topic, flags)
-    const records = count(dismissal.records, 'record')
-    if (dismissal.records > 0) await confirmOnCluster(`dismiss ${records} of topic ${topic}?`, flags)
-    await dismiss(client, dismissal)
+    const records = count(dismissal.count, 'record')
+    if (dismissal.count > 0) await confirmOnCluster(`dismiss ${records} of topic ${topic}?`, flags)
+    await dismissal.store(client.admin())
     await (flags.json === true
-      ? printJson({ topic, dismissed: dismissal.records })
+      ? printJson({ topic, dismissed: dismissal.count })
       : print(`dismissed ${records}`))
   })
 }

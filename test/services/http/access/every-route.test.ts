@@ -90,6 +90,7 @@ function requestOf(route: string, names: Readonly<Record<string, string>>): [str
     [/^POST .*\/reset-offsets$/, { to: 'end' }],
     [/^POST .*\/resend$/, {}],
     [/^POST .*\/replay$/, { to: names.topic }],
+    [/^POST .*\/dismiss$/, { before: 0 }],
     [/^PATCH .*\/configs$/, { 'retention.ms': '1234567' }],
     [/^PATCH .*:topic$/, { partitions: 2 }],
     [/^POST \/api\/users/, { user: 'x', password: 'x' }],

@@ -194,3 +194,27 @@ t.test('details say how each part was decoded, and numbers keep their digits', a
     },
   })
 })
+
+t.test('a read from a time tells of partitions that have lost their start and begin later', async (t) => {
+  const { url, client, request } = await start(t, 3, 9)
+  await client.admin().deleteRecords([
+    { topic: 'orders', partition: 0, before: 2 },
+    { topic: 'orders', partition: 1, before: 'end' },
+  ])
+  const late = [
+    { partition: 0, offset: 2, timestamp: 6 },
+    { partition: 1, offset: 3, timestamp: null },
+  ]
+  const page = async (query: string) => Object((await request('GET', `${records}/page?${query}`)).body)
+  const first = await page('since=5&limit=1')
+  t.strictSame(first.lateStarts, late)
+  t.strictSame((await page('since=6')).lateStarts, late.slice(1))
+  for (const query of ['since=0&partition=2', 'from=beginning', `since=5&cursor=${first.next}`])
+    t.equal((await page(query)).lateStarts, undefined, query)
+  const list = await request('GET', `${records}?since=5`)
+  t.strictSame([valuesOf(list.body), list.headers.get('lograft-late-starts')], [['5', '6', '8'], '2'])
+  const tail = await startTail(url, 'since=5&partition=0')
+  t.match(await tail.next(), { type: 'late-start', data: late[0] })
+  t.match(await tail.next(), { type: 'record', data: { value: '6' } })
+  await tail.close()
+})

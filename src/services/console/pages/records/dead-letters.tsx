@@ -1,4 +1,4 @@
-/** Dead letters: why they failed, and which of them to replay. */
+/** Dead letters: why they failed, and which of them to replay or dismiss. */
 
 import { useState } from 'preact/hooks'
 import { linkTo, linkWith, navigate } from '../../address.ts'
@@ -10,6 +10,7 @@ import { Checkbox } from '../../ui/fields.tsx'
 import { Badge, Notice } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
 import { CodeBlock, Text } from '../../ui/text.tsx'
+import { DismissDialog, dismissRoute } from './dismiss-dialog.tsx'
 import { isOnlyPending } from './record-options.tsx'
 import { keyColumn, offsetColumn, partitionColumn, valueColumn } from './record-table.tsx'
 import { originOf, ReplayDialog } from './replay-dialog.tsx'
@@ -88,7 +89,7 @@ export function PendingSwitch() {
   if (useDenial(marksRoute) !== undefined && !isOnlyPending()) return null
   return (
     <Checkbox
-      label="Hide replayed"
+      label="Only pending"
       value={isOnlyPending()}
       onChange={(isOn) => navigate(linkWith({ pending: isOn ? 'true' : null, cursor: null }))}
     />
@@ -111,12 +112,13 @@ export function DeadLetterTable({ topic, records }: { topic: string; records: re
     isReplayed(record) ? 'replayed' : (marks[recordId(record)] ?? 'none')
   const mark = (some: readonly ShownRecord[], as: Mark): void =>
     setMarks((before) => ({ ...before, ...Object.fromEntries(some.map((record) => [recordId(record), as])) }))
-  const replayable = records.filter(isReplayable)
-  const denials = useWriteDenials(replayable.map(originOf))
-  const open = replayable.filter(
-    (record) => denials.get(originOf(record)) === undefined && markOf(record) !== 'replayed',
-  )
+  const denials = useWriteDenials(records.filter(isReplayable).map(originOf))
+  const mayReplay = (record: ShownRecord) =>
+    isReplayable(record) && denials.get(originOf(record)) === undefined
+  const mayDismiss = useDenial(dismissRoute) === undefined
+  const open = records.filter((record) => markOf(record) !== 'replayed' && (mayDismiss || mayReplay(record)))
   const selected = open.filter((record) => markOf(record) === 'selected')
+  const toReplay = selected.filter(mayReplay)
   const columns: Column<ShownRecord>[] = [
     {
       title: 'Select',
@@ -150,16 +152,24 @@ export function DeadLetterTable({ topic, records }: { topic: string; records: re
           route="POST /api/topics/:topic/partitions/:partition/records/:offset/replay"
           icon="refresh"
           class="small"
-          disabled={selected.length === 0}
+          disabled={toReplay.length === 0}
         >
           {(close) => (
             <ReplayDialog
               topic={topic}
-              records={selected}
+              records={toReplay}
               onReplayed={(record) => mark([record], 'replayed')}
               onClose={close}
             />
           )}
+        </DialogButton>
+        <DialogButton
+          label="Dismiss selected"
+          route={dismissRoute}
+          class="small"
+          disabled={selected.length === 0}
+        >
+          {(close) => <DismissDialog topic={topic} records={selected} onClose={close} />}
         </DialogButton>
       </div>
       <Table label="Dead letters" columns={columns} rows={records} keyOf={recordId} />
@@ -168,11 +178,16 @@ export function DeadLetterTable({ topic, records }: { topic: string; records: re
 }
 
 function Failure({ record: { deadLetter, timestamp }, mark }: { record: ShownRecord; mark: Mark }) {
-  if (deadLetter === null) return <span class="muted">Not a dead letter</span>
+  const badge = mark === 'replayed' && <Badge tone="good">Replayed or dismissed</Badge>
+  if (deadLetter === null)
+    return (
+      <>
+        <span class="muted">Not a dead letter</span> {badge}
+      </>
+    )
   return (
     <>
-      <Text value={deadLetter.reason ?? 'No reason given'} lengthMax={160} />{' '}
-      {mark === 'replayed' && <Badge tone="good">Replayed</Badge>}
+      <Text value={deadLetter.reason ?? 'No reason given'} lengthMax={160} /> {badge}
       {deadLetter.refusal !== null && <Badge tone="warning">Cannot be replayed</Badge>}
       <div class="muted">
         {errorName(deadLetter) !== '' && (

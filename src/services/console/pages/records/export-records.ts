@@ -39,6 +39,7 @@ export async function exportRecords({
   let [records, scanned, deleted, lossy] = [0, 0, 0, 0]
   let cursor: string | null = null
   let isHeldBack = false
+  let startsLate = false
   do {
     const page = await readPage(cursor, Math.min(pageSize, limit - records))
     const lines = page.records.map((record) => format.line(record))
@@ -49,6 +50,7 @@ export async function exportRecords({
     if (!format.isLoadable) lossy += page.records.filter(isLossy).length
     // The newest records are on the first page or on the last, depending on the order.
     if (order === 'oldest' || cursor === null) isHeldBack = page.heldBack !== undefined
+    startsLate ||= page.lateStarts !== undefined
     cursor = page.more ? page.next : null
     onProgress(records, scanned)
   } while (cursor !== null && records < limit && body.size < exportBytesMax)
@@ -56,6 +58,7 @@ export async function exportRecords({
   const omissions = [
     cursor !== null && `The limit of ${reached} was reached before the end of the topic.`,
     deleted > 0 && `${plural(deleted, 'offset')} had been deleted.`,
+    startsLate && 'Records since the chosen time may have been deleted.',
     isHeldBack && 'An open transaction holds back the newest records.',
     lossy > 0 && `Binary data of ${plural(lossy, 'record')} was lost as text: decode as Automatic or Base64.`,
   ]

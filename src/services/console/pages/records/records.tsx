@@ -50,6 +50,7 @@ async function readPage(topic: string, query: PageQuery, signal: AbortSignal): P
       ...next,
       records: [...page.records, ...next.records],
       gaps: [...page.gaps, ...next.gaps],
+      lateStarts: page.lateStarts ?? [],
       scanned: page.scanned + next.scanned,
       ordered: page.ordered && next.ordered,
     }
@@ -90,9 +91,10 @@ function RecordPages({ topic }: { topic: string }) {
   return (
     <Card title={query.order === 'newest' ? 'Newest first' : 'Oldest first'} aside={actions}>
       <Loaded query={page}>
-        {({ records, gaps, scanned, more, next, ordered, heldBack }) => (
+        {({ records, gaps, scanned, more, next, ordered, heldBack, lateStarts }) => (
           <>
             <Gaps gaps={gaps} />
+            <LateStarts starts={lateStarts} />
             <HeldBack ranges={heldBack} />
             {!ordered && (
               <Notice tone="info">
@@ -148,6 +150,15 @@ function NoRecords({ isSearch, hasMore }: { isSearch: boolean; hasMore: boolean 
     <Empty title={hasMore ? 'No match so far' : 'No match'} icon="search">
       {hasMore && 'A search pauses after a few seconds, to limit its load on the brokers.'}
     </Empty>
+  )
+}
+
+function LateStarts({ starts = [] }: { starts: ShownPage['lateStarts'] }) {
+  if (starts.length === 0) return null
+  return (
+    <Notice tone="warning">
+      Records since this time may have been deleted from {plural(starts.length, 'partition')}.
+    </Notice>
   )
 }
 
