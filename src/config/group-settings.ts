@@ -116,8 +116,8 @@ const jobQueueRows = {
     },
   ),
   [copyRecordConfig]: boolean(
-    false,
-    'Whether a dead letter has the key, value and headers of the failed record. Otherwise it only names the record.',
+    true,
+    "Whether a dead letter has the key, value and headers of the failed record. With false, which is Kafka's default, it only names the record, and cannot be replayed once that has expired.",
     { since: 5 },
   ),
 } as const
@@ -203,7 +203,7 @@ function backoffOf(configs: Configs | undefined): BackoffConfig | null {
 export function deadLetterConfigOf(configs: Configs | undefined): DeadLetterConfig | null {
   const topic = configs?.get(deadLetterTopicConfig) ?? ''
   if (topic === '') return null
-  return { topic, copiesRecord: configs?.get(copyRecordConfig) === 'true' }
+  return { topic, copiesRecord: configs?.get(copyRecordConfig) !== 'false' }
 }
 
 function whyUnknown(name: string): string {

@@ -70,10 +70,13 @@ async function requirementOf(change: Change, mode: Mode, context: GuardContext):
   const kept = mode.isIncremental ? stored : undefined
   const before = deadLetterConfigOf(stored)
   const target = valueAfter(change, deadLetterTopicConfig, kept)
-  const copies = valueAfter(change, copyRecordConfig, kept).toLowerCase() === 'true'
+  const copying = valueAfter(change, copyRecordConfig, kept).toLowerCase()
+  const copies = copying !== 'false'
   const isRedirected = target !== '' && target !== before?.topic
   if (isRedirected) return toWrite(groupId, target, context) ?? (await toReadJobs(groupId, context))
-  if (copies && stored?.get(copyRecordConfig) !== 'true') return await toReadJobs(groupId, context)
+  const isSetToCopy = copying === 'true' && stored?.get(copyRecordConfig) !== 'true'
+  const isResetToCopy = copies && target !== '' && before?.copiesRecord === false
+  if (isSetToCopy || isResetToCopy) return await toReadJobs(groupId, context)
   const isStopped = before !== null && (target === '' || (before.copiesRecord && !copies))
   return isStopped ? await toDiscardJobs(groupId, context) : null
 }

@@ -1,12 +1,13 @@
 // @slow
 /** What the dead letters of a broker contain. */
 import t from 'tap'
-import { consent, copying, Queue, reject, target, topicConfig } from './queue.ts'
+import { consent, copying, headersOnly, Queue, reject, target, topicConfig } from './queue.ts'
 
 t.test(
-  "a dead letter has Kafka's headers and partition, the reason of its failure, and by default no content",
+  "a dead letter has Kafka's headers and partition, the reason of its failure, and no content if the group says so",
   (t) =>
     Queue.run({}, async (queue) => {
+      await queue.configure(headersOnly)
       const [wide] = await queue.client.admin().createTopics([
         { name: 'wide', partitions: 4 },
         { name: target, partitions: 2, configs: consent },
@@ -110,7 +111,7 @@ t.test('a record that is deleted or compacted away after it has failed still get
 )
 
 t.test('a backlog that needs several writes gets each dead letter once', async (t) => {
-  for (const configs of [{}, copying]) {
+  for (const configs of [headersOnly, copying]) {
     await Queue.run({}, async (queue) => {
       await queue.configure(configs)
       await queue.send(900, 'x'.repeat(1500))

@@ -12,6 +12,7 @@ export const target = 'dlq.jobs'
 export const topicConfig = 'errors.deadletterqueue.topic.name'
 export const consent = { 'errors.deadletterqueue.group.enable': 'true' }
 export const copying = { 'errors.deadletterqueue.copy.record.enable': 'true' }
+export const headersOnly = { 'errors.deadletterqueue.copy.record.enable': 'false' }
 export const reject = () => Promise.reject(new RejectRecord('bad'))
 
 export class Queue {

@@ -3,10 +3,11 @@
 import { randomBytes } from 'node:crypto'
 import t from 'tap'
 import { type Client, RejectRecord } from '../../../client/client.ts'
-import { dismiss, planDismissal } from '../../../src/tools/cli/dead-letters/dismissal.ts'
+import { planDismissal } from '../../../src/tools/cli/dead-letters/dismissal.ts'
 import { contentsOf } from '../../support/dead-letters.ts'
 import { clientFor, clusterFor } from '../../testkit/embedded/fixture.ts'
 import { command } from '../../tools/cli/dead-letters/command.ts'
+import { Queue, target } from './queue.ts'
 
 const reject = () => Promise.reject(new RejectRecord('no'))
 const valuesOf = async (client: Client, topic: string) =>
@@ -32,7 +33,7 @@ t.test(
     t.strictSame(await command(client, { record: ['0:0'] }, 'dlq.jobs'), ['replayed'])
     await cluster.clock.advance('1d')
     t.strictSame(await valuesOf(client, 'dlq.jobs'), ['b'])
-    await dismiss(client, await planDismissal(client, 'dlq.jobs', {}))
+    await (await planDismissal(client, 'dlq.jobs', {})).store(client.admin())
     await cluster.clock.advance('1d')
     t.strictSame(await valuesOf(client, 'dlq.jobs'), [])
   },
@@ -64,3 +65,18 @@ t.test("a consumer's dead letters are whole and stay, unless their topic opts ou
   await cluster.clock.advance('1d')
   t.strictSame(await copies(), [[true], [], []])
 })
+
+for (const featureLevelMax of [9, 10]) {
+  t.test(`at level ${featureLevelMax}, a job outlasts its original if its group names only a topic`, (t) =>
+    Queue.run({ settings: { featureLevelMax } }, async (queue) => {
+      await queue.createTarget()
+      await queue.send(1)
+      const worker = queue.work()
+      await queue.letters(1)
+      await worker.close()
+      await queue.client.admin().deleteRecords([{ topic: 'jobs', partition: 0, before: 'end' }])
+      t.strictSame(await command(queue.client, {}, target), ['replayed'])
+      t.strictSame(await valuesOf(queue.client, 'jobs'), ['job'])
+    }),
+  )
+}

@@ -6,7 +6,7 @@ import { alterGroup } from '../../handlers/configs/group-configs.ts'
 import { grant, startSecured } from '../../handlers/security/secured.ts'
 import { type Asker, Member } from '../../handlers/share/member.ts'
 import { Node } from '../../support/node.ts'
-import { consent, copying, Queue, target, topicConfig } from './queue.ts'
+import { consent, copying, headersOnly, Queue, target, topicConfig } from './queue.ts'
 
 const prefix = 'errors.deadletterqueue.topic.name.prefix'
 const autoCreate = 'errors.deadletterqueue.auto.create.topics.enable'
@@ -37,7 +37,7 @@ t.test('level 4 accepts what its release accepted, and none of the new group con
     { names: [autoCreate] },
   )
   t.match(await node.alter({ broker: '' }, { [prefix]: 'dlq', [autoCreate]: 'true' }), { error: 'NONE' })
-  for (const configs of [{ [topicConfig]: target }, copying, { 'lograft.share.backoff.ms': '1' }])
+  for (const configs of [{ [topicConfig]: target }, headersOnly, { 'lograft.share.backoff.ms': '1' }])
     t.match(await alterGroup(node, 'g', configs), {
       error: 'UNSUPPORTED_VERSION',
       message: /requires feature level 5/,
@@ -93,7 +93,7 @@ t.test('a created topic ignores a compacting default, and dead letters wait whil
     )
     await queue.send(1)
     queue.work()
-    t.strictSame(await queue.contents(1), ['null=null'])
+    t.strictSame(await queue.contents(1), ['null=job'])
     await admin.alterConfigs({ type: 'topic', name: target }, { 'cleanup.policy': null })
     await queue.send(1)
     await queue.untilFailure(/is compacted, so it would lose dead letters/)

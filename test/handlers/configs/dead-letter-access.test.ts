@@ -92,3 +92,14 @@ t.test('stopping dead letters needs Read or Delete on the jobs, which would then
   ])
   t.match(await alice.deleteQueue('payments'), { keptDeadLetterTopic: null })
 })
+
+t.test('removing a choice against copies needs Read, because copies are the default', async (t) => {
+  await root.createTopics([{ name: 'diagnoses' }])
+  await root.resetOffsets('clinic', { type: 'share', topics: ['diagnoses'], to: 'end' })
+  await root.alterConfigs({ type: 'group', name: 'clinic' }, { [topicConfig]: 'dlq.mine' })
+  await t.rejects(alter('clinic', { [copyConfig]: 'false' }), denied(/need Read or Delete/))
+  await root.alterConfigs({ type: 'group', name: 'clinic' }, { [copyConfig]: 'false' })
+  await t.rejects(alter('clinic', { [copyConfig]: null }), denied(/need Read on/))
+  await secured.allow('alice', [onTopic('Read', 'diagnoses')])
+  await t.resolves(alter('clinic', { [copyConfig]: null }))
+})
