@@ -235,7 +235,7 @@ export const eventCatalog = {
     'frame.size': ['warn', 'A request had an invalid size or exceeded the limit, and its connection was closed.', 'Send smaller requests, or raise the setting that the message names.'],
     'frame.late': ['warn', 'A request did not arrive completely in time, and its connection was closed.', 'Check the client and the network.'],
     'request.malformed': ['warn', 'A request could not be decoded, and its connection was closed.', 'Check the client.'],
-    'request.refused': ['warn', 'A connection was closed, because its API or version is not supported, because a request had too many entries, or because a request without a response (`acks=0`) failed.', 'See the [supported APIs](apis.md), or send smaller requests.'],
+    'request.refused': ['warn', 'A connection was closed, because its API or version is not supported, because a request had too many entries, because unread responses left no memory for a large one, or because a request without a response (`acks=0`) failed.', 'See the [supported APIs](apis.md), or send smaller requests.'],
     'request.failed': ['error', 'A request failed because of a bug in the broker.', 'Report it with the stack trace.'],
     'quota.throttled': ['info', 'A client exceeds a [quota](security.md#quotas), and is throttled. Logged once a minute for each client, and for at most 20 clients per kind of quota.'],
   },
