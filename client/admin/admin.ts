@@ -223,8 +223,8 @@ export class Admin {
   }
 
   /**
-   * Removes a name of snapshots, or one version, from all partitions. The records that only it has held are deleted at
-   * once. Stop its application first, which would hold the log again. It needs Read and Delete on the topic.
+   * Removes a name of snapshots, or one version, from all or some partitions. The records that only it has held are deleted
+   * at once. Stop its application first, which would hold the log again. It needs Read and Delete on the topic.
    * @throws KafkaError SNAPSHOT_NOT_FOUND; POLICY_VIOLATION for a version that has the only state of its name, and
    *   without `allowLoss: true` for a name whose state cannot be rebuilt, or for the last one that keeps the history
    */

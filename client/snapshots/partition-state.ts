@@ -15,6 +15,7 @@ export interface StateSource extends TopicPartition {
   /** null for the one that clients without a name and a version use. */
   readonly series: SeriesId | null
   readonly allowCompacted: boolean
+  readonly allowUnheld: boolean
 }
 
 type Restore<R> = (snapshot: RestoredSnapshot) => R | Promise<R>

@@ -1,8 +1,9 @@
-/** Retires a name of snapshots, or one of its versions, in all partitions. */
+/** Retires a name of snapshots, or one of its versions, in all partitions or in some. */
 import { seriesLabel } from '../../src/protocol/snapshot-series.ts'
 import { BrokerRefused, InvalidArgument, KafkaError } from '../base/errors.ts'
 import { mapConcurrently } from '../base/map-concurrently.ts'
-import { checkBoolean, checkOptions } from '../base/options.ts'
+import { checkBoolean, checkList, checkOptions } from '../base/options.ts'
+import { checkPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import {
   alterSeries,
@@ -18,24 +19,33 @@ export interface RetiredSnapshots {
   readonly name: string
   /** Defaults to all versions. */
   readonly version?: number
+  /** Defaults to all. Name the added partitions that its application does not read. */
+  readonly partitions?: readonly number[]
   /** Retires it even if it has the only copy of a state, or is the last that keeps the history. */
   readonly allowLoss?: boolean
 }
 
 /** @throws as `Admin.retireSnapshots` */
 export async function retireSnapshots(cluster: Cluster, target: RetiredSnapshots): Promise<void> {
-  checkOptions('retireSnapshots', target, ['topic', 'name', 'version', 'allowLoss'])
-  const { topic, name, version = -1, allowLoss = false } = target
+  checkOptions('retireSnapshots', target, ['topic', 'name', 'version', 'partitions', 'allowLoss'])
+  const { topic, name, version = -1, partitions, allowLoss = false } = target
   checkBoolean('allowLoss', allowLoss)
+  checkList('partitions', partitions ?? [])
+  for (const partition of partitions ?? []) checkPartition(partition)
   if (name === undefined)
     throw new InvalidArgument("retireSnapshots needs a name; unnamed snapshots have 'default'")
   seriesIdOf(target)
   const label = version === -1 ? name : seriesLabel({ name, version })
   const isRetired = (one: StoredSeries) => one.name === name && (version === -1 || one.version === version)
-  const found = await findSnapshottedTopic(cluster, { topic, partition: 0 })
-  const affected = (await describeAllSeries(cluster, found)).filter(({ series }) => series.some(isRetired))
+  const found = await findSnapshottedTopic(cluster, { topic, partition: Math.max(0, ...(partitions ?? [])) })
+  const affected = (await describeAllSeries(cluster, found, partitions)).filter(({ series }) =>
+    series.some(isRetired),
+  )
   if (affected.length === 0)
-    throw new KafkaError('SNAPSHOT_NOT_FOUND', `topic ${topic} has no snapshots named ${label}`)
+    throw new KafkaError(
+      'SNAPSHOT_NOT_FOUND',
+      `topic ${topic} has no snapshots named ${label}${partitions === undefined ? '' : ' in these partitions'}`,
+    )
   const losesState = ({ logStart, series }: PartitionSeries): boolean => {
     const saved = series.filter((one) => one.name === name && one.snapshots.length > 0)
     return logStart > 0 && saved.length > 0 && saved.every(isRetired)

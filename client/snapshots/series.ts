@@ -1,6 +1,5 @@
 /** Lists and changes the series of a partition: the snapshots of each name and version. */
 import { errorName } from '../../src/base/error-codes.ts'
-import { messageOf } from '../../src/base/errors.ts'
 import { AlterSnapshots, snapshotActions } from '../../src/protocol/apis/alter-snapshots.ts'
 import { DescribeSnapshots } from '../../src/protocol/apis/describe-snapshots.ts'
 import type { Decoded, RequestInput } from '../../src/protocol/notation.ts'
@@ -8,7 +7,6 @@ import { snapshotsTopicOf } from '../../src/protocol/snapshot-format.ts'
 import {
   defaultName,
   isSnapshotName,
-  lostHoldsName,
   nameRule,
   type SeriesId,
   type seriesFields,
@@ -27,7 +25,7 @@ import { mapConcurrently } from '../base/map-concurrently.ts'
 import { checkWholeNumber } from '../base/options.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import { findSnapshottedTopic, type SnapshottedTopic } from './snapshotted-topic.ts'
+import type { SnapshottedTopic } from './snapshotted-topic.ts'
 import { findSnapshots, logStartOf, type StoredSnapshot } from './stored-snapshots.ts'
 
 export interface SnapshotName {
@@ -174,43 +172,4 @@ export function isHoldDenied(error: unknown): boolean {
   return ['TOPIC_AUTHORIZATION_FAILED', 'POLICY_VIOLATION', 'KAFKA_STORAGE_ERROR'].includes(
     asKafkaError(error).code,
   )
-}
-
-type SeriesPlace = TopicPartition & { readonly topicId: string; readonly series: SeriesId | null }
-
-/** Keeps the records that a named consumer has not covered with a snapshot, if it may. @throws KafkaError */
-export async function holdLog(cluster: Cluster, { series, ...place }: SeriesPlace): Promise<void> {
-  if (series !== null) await tryHold(cluster, place, 'open', series)
-}
-
-/**
- * Makes the other series of the first partition hold this one too. It may have been added without their applications'
- * knowledge, and its first snapshot would then delete records that they have not read.
- * @throws KafkaError
- */
-export async function extendHolds(cluster: Cluster, { series: own, ...place }: SeriesPlace): Promise<void> {
-  if (place.partition === 0) return
-  const topic = await findSnapshottedTopic(cluster, place)
-  const isOwn = (one: StoredSeries) => (own === null ? one.isIndexed : seriesLabel(one) === seriesLabel(own))
-  const first = await describeSeries(cluster, topic, 0)
-  const others = first.series.filter((one) => !isOwn(one) && one.name !== lostHoldsName)
-  if (others.length === 0) return
-  const { series, retired } = await describeSeries(cluster, topic, place.partition)
-  const known = new Set([...series.map(seriesLabel), ...retired])
-  for (const { name, version, keepsHistory } of others.filter((one) => !known.has(seriesLabel(one))))
-    await tryHold(cluster, place, 'hold', { name, version, keepsHistory })
-}
-
-async function tryHold(
-  cluster: Cluster,
-  place: Omit<SeriesPlace, 'series'>,
-  action: 'open' | 'hold',
-  series: SeriesChange,
-): Promise<void> {
-  try {
-    await alterSeries(cluster, place, action, series)
-  } catch (error) {
-    if (!isHoldDenied(error)) throw error
-    cluster.settings.logger.warn(series, `consumer: it does not hold the log: ${messageOf(error)}`)
-  }
 }

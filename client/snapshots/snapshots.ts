@@ -30,12 +30,12 @@ import type { ConsumerOptions } from '../consumer/consumer-settings.ts'
 import { listOffsets } from '../consumer/list-offsets.ts'
 import { createProducer, Producer } from '../producer/producer.ts'
 import { readChunks, type SnapshotContent } from './content-chunks.ts'
+import { holdLog } from './log-hold.ts'
 import { ApplicationState, type StateSource } from './partition-state.ts'
 import {
   alterSeries,
   describeAllSeries,
   describeSeries,
-  holdLog,
   type PartitionSeries,
   type SnapshotName,
   seriesIdOf,
@@ -105,6 +105,11 @@ interface SnapshotReadOptions
    * a snapshot. By default the loop throws NoOffset there.
    */
   readonly allowCompacted?: boolean
+  /**
+   * Read under a name that holds no records and cannot begin to, as without Write or on a standby, although other names
+   * hold the log. The loop throws NoOffset when their snapshots delete records that it needs. By default it is refused.
+   */
+  readonly allowUnheld?: boolean
 }
 
 export interface SnapshotConsumerOptions extends Omit<SnapshotReadOptions, 'groupId'> {
@@ -267,13 +272,20 @@ export class Snapshots {
     options: SnapshotReadOptions & Partial<Record<keyof StateOptions<object>, unknown>>,
   ): Promise<Consumer> {
     checkConsumerOptions(options)
-    const { name = nameOfGroup(options.groupId), version, allowCompacted = false, ...others } = options
+    const {
+      name = nameOfGroup(options.groupId),
+      version,
+      allowCompacted = false,
+      allowUnheld = false,
+      ...others
+    } = options
     checkBoolean('allowCompacted', allowCompacted)
+    checkBoolean('allowUnheld', allowUnheld)
     const series = seriesIdOf({ name, version })
     const partitions = await this.#partitionsOf(options.assignments ?? [], options.topics ?? [])
     const topicIds = new Map(partitions.map(({ topic, topicId }) => [topic, topicId]))
     const sourceOf = ({ topic, partition }: TopicPartition): StateSource => {
-      return { topic, partition, topicId: topicIds.get(topic) ?? '', series, allowCompacted }
+      return { topic, partition, topicId: topicIds.get(topic) ?? '', series, allowCompacted, allowUnheld }
     }
     const { initial, groupId, save, saveIntervalMs } = options
     const consumer = [initial, groupId, save, saveIntervalMs].some((option) => option !== undefined)
@@ -299,9 +311,19 @@ export class Snapshots {
       assignments.push({ ...toTopicPartition(source), from: await state.restore(this.#cluster) })
       states.set(partitionName(source), state)
     }
-    await mapConcurrently(sources, (source) => holdLog(this.#cluster, source))
+    let consumer: Consumer | undefined
+    let isOpening = true
+    const terms = { saves: false, isNeeded: () => isOpening || consumer?.isReading === true }
     const settings = { ...options, assignments, offsetReset: 'none' } as const
-    return new Consumer(this.#cluster, createProducer, settings, (one) => states.get(partitionName(one)))
+    try {
+      await mapConcurrently(sources, (source) => holdLog(this.#cluster, source, terms))
+      consumer = new Consumer(this.#cluster, createProducer, settings, (one) =>
+        states.get(partitionName(one)),
+      )
+      return consumer
+    } finally {
+      isOpening = false
+    }
   }
 
   async #partitionsOf(assignments: readonly TopicPartition[], topics: readonly string[]) {

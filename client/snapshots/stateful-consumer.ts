@@ -11,9 +11,10 @@ import type { RestoredState } from '../consumer/restored-state.ts'
 import type { DeliveredRecord, Handler } from '../handlers/handler.ts'
 import { createProducer } from '../producer/producer.ts'
 import type { SnapshotContent } from './content-chunks.ts'
+import { holdLog } from './log-hold.ts'
 import { newStateCheck, OwnedState, type StateStore } from './owned-state.ts'
 import { isTrimmed, restoreNewest, type StateSource } from './partition-state.ts'
-import { extendHolds, holdLog, type SnapshotName } from './series.ts'
+import type { SnapshotName } from './series.ts'
 import type { RestoredSnapshot } from './snapshot.ts'
 
 /** How a snapshot consumer creates, restores and saves the state of a partition. */
@@ -74,6 +75,7 @@ export class StatefulConsumer<S extends object> extends Consumer {
       const partition = toTopicPartition(assigned)
       const source = access.sourceOf(partition)
       let hasSnapshot = false
+      let loads = 0
       let state: OwnedState | undefined
       const store: StateStore = {
         async load(within) {
@@ -81,8 +83,9 @@ export class StatefulConsumer<S extends object> extends Consumer {
           hasSnapshot = found !== null
           const value =
             found === null ? checkIsNew('initial', initial(partition)) : checkIsNew('restore', found.result)
-          if (found === null && save !== undefined) await extendHolds(within, source)
-          await holdLog(within, source)
+          // The retries end with the assignment, or when the next restore requests the hold again.
+          const load = ++loads
+          await holdLog(within, source, { saves: save !== undefined, isNeeded: () => load === loads })
           return { value, offset: found?.offset ?? 0 }
         },
         saving: save && {

@@ -10,7 +10,7 @@ export interface SavedSeries extends Pick<SeriesCatalog, 'series' | 'indexedVers
   readonly logStart: number
 }
 
-interface Asker {
+export interface Asker {
   readonly image: Readonly<ClusterState>
   readonly calls: Pick<PeerCalls, 'callLeader'>
 }

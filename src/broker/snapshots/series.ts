@@ -74,8 +74,8 @@ export const emptyCatalog: SeriesCatalog = {
   notes: [],
 }
 
-const seriesMax = 64
-const retiredMax = 2 * seriesMax
+export const partitionSeriesMax = 64
+const retiredMax = 2 * partitionSeriesMax
 const useIntervalMsMax = 3_600_000
 /** An instance that is running renews its series within this time, for example after an outage of the brokers. */
 const renewalMs = 30_000
@@ -151,10 +151,10 @@ export function allSeries(catalog: SeriesCatalog, indexed: readonly StoredSnapsh
 export function withHold(stored: SeriesCatalog, hold: SeriesHold, terms: UseTerms): SeriesCatalog {
   const catalog = hold.adoptsIndexed === true ? withIndexedAs(stored, hold) : stored
   const present = findSeries(catalog.series, hold)
-  if (present === undefined && catalog.series.length >= seriesMax)
+  if (present === undefined && catalog.series.length >= partitionSeriesMax)
     throw new Refused(
       'POLICY_VIOLATION',
-      `a partition may have ${seriesMax} names and versions of snapshots: retire one`,
+      `a partition may have ${partitionSeriesMax} names and versions of snapshots: retire one`,
     )
   const before = present ?? newSeries(hold)
   const fingerprint = before.fingerprint || hold.fingerprint

@@ -19,6 +19,7 @@ import type { ActiveUploads } from './active-uploads.ts'
 import { canWriteCatalog, type Inventory, readCatalog, writeCatalog } from './catalog-record.ts'
 import { maybeCompact } from './garbage.ts'
 import type { HoldWatch } from './hold-watch.ts'
+import { type InheritanceOptions, inheritHolds, wasAdded } from './inherited-holds.ts'
 import { keepOnly, type SnapshotCopying } from './keep-only.ts'
 import { lostHoldsEvent } from './lost-holds.ts'
 import { type OwnerLookup, ownerTopicOf, snapshottedOwnerOf } from './owner-topic.ts'
@@ -30,6 +31,7 @@ import type { SnapshotAges } from './snapshot-ages.ts'
 import { keptOfSeries, logStartOfSeries, thinnedSnapshots } from './snapshot-log-start.ts'
 
 export interface SnapshotRetentionOptions extends AbandonedUploadsOptions, OwnerLookup {
+  readonly calls: InheritanceOptions['calls']
   readonly partitions: Pick<HostedPartitions, 'onConfigured'>
   readonly offsets: Pick<PeerOffsets, 'advanceLogStart' | 'fenceTrims' | 'committed'>
 }
@@ -184,9 +186,11 @@ export class SnapshotRetention extends BackgroundLoop {
     if (kept.length > 0 || log.start > 0) {
       const id = { topicId: topic.id, index }
       const start = logStartOfSeries(series, settings, await this.#pins(topic, index, settings, onEvent))
-      const fence = await this.#fence(log, id, newestOffsetOf(series))
+      const fenced = await this.#fence(log, id, newestOffsetOf(series))
+      const isFirst = start > 0 && fenced?.logStart === 0
+      const hasInherited = isFirst && wasAdded(topic, index) && (await inheritHolds(this.#options, log))
       log.checkLeads()
-      logStart = await this.#options.offsets.advanceLogStart(id, start, fence)
+      logStart = await this.#options.offsets.advanceLogStart(id, hasInherited ? 0 : start, fenced?.fence)
     }
     this.#trims.set(partition, { epoch, settings, series, logStart })
   }
@@ -233,12 +237,16 @@ export class SnapshotRetention extends BackgroundLoop {
     return series.length > 1 ? this.#uploads.startIn(partition) : partition.highWatermark
   }
 
-  async #fence(log: SettledLog, id: PartitionId, newestSnapshot: number): Promise<TrimFence | null> {
+  async #fence(
+    log: SettledLog,
+    id: PartitionId,
+    newestSnapshot: number,
+  ): Promise<{ fence: TrimFence; logStart: number } | null> {
     if (!isEnabled(this.#options.image, 'snapshotUndo')) return null
-    const { fence } = await this.#options.offsets.fenceTrims(id, newestSnapshot)
+    const fenced = await this.#options.offsets.fenceTrims(id, newestSnapshot)
     // A successor may have discarded a snapshot before the fence was issued.
     await log.partition.replica.confirmLeadership()
-    return fence
+    return fenced
   }
 
   /** Bounds the number of snapshots that the undo period keeps, and the garbage between those of several series. */

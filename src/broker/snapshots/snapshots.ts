@@ -64,7 +64,7 @@ import { checkedChunks, type Upload } from './stored-snapshots.ts'
 
 export interface SnapshotsOptions extends SnapshotRetentionOptions, SnapshotAgesOptions {
   readonly partitions: SnapshotRetentionOptions['partitions'] & HoldWatchOptions['partitions']
-  readonly calls: Pick<PeerCalls, 'serve'>
+  readonly calls: Pick<PeerCalls, 'serve' | 'callLeader'>
   readonly offsets: SnapshotRetentionOptions['offsets'] & Pick<PeerOffsets, 'of' | 'fenceReplicas'>
 }
 

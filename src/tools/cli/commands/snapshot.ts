@@ -56,6 +56,7 @@ interface DiscardFlags extends NameFlags, ConfirmFlags {
 }
 
 interface RetireFlags extends ClientFlags, Required<Pick<NameFlags, 'name'>>, ConfirmFlags {
+  readonly partition?: readonly number[]
   readonly allowLoss?: boolean
 }
 
@@ -153,10 +154,14 @@ export function runSnapshotGet(topic: string, key: string, flags: NameFlags): Pr
 export function runSnapshotRetire(topic: string, flags: RetireFlags): Promise<void> {
   return withClient(flags, async (client) => {
     const { name, version } = flags.name
-    const what = `snapshots ${version === undefined ? name : seriesLabel({ name, version })} of ${topic}`
+    const only = flags.partition && { partitions: flags.partition }
+    const where = flags.partition?.map((partition) => `${topic}-${partition}`).join(', ') ?? topic
+    const what = `snapshots ${version === undefined ? name : seriesLabel({ name, version })} of ${where}`
     await confirmOnCluster(`delete the ${what}, and the records that only they hold?`, flags)
-    await client.admin().retireSnapshots({ topic, ...flags.name, allowLoss: flags.allowLoss === true })
-    if (flags.json === true) await printJson({ topic, name, version: version ?? null })
+    await client
+      .admin()
+      .retireSnapshots({ topic, ...flags.name, ...only, allowLoss: flags.allowLoss === true })
+    if (flags.json === true) await printJson({ topic, name, version: version ?? null, ...only })
     else await print(`${what} retired`)
   })
 }

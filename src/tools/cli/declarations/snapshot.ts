@@ -86,6 +86,11 @@ the wrong state, or they save it again.`,
         'all versions of this name, or one; unnamed snapshots have the name default',
       ).makeOptionMandatory(),
     )
+    .option<number[]>(
+      '-p, --partition <N>',
+      'only in this partition; may be repeated',
+      (text, previous = []) => [...previous, values.integer('A partition', 0)(text)],
+    )
     .option('--allow-loss', 'even if its state cannot be rebuilt, or if only it keeps the history')
     .addOption(yesOption())
     .addHelpText(
