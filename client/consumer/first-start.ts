@@ -79,11 +79,17 @@ export class FirstStart {
 
   /**
    * Tells to which partitions `from` applies; null for none. An offset in any topic ends the first start, because
-   * another topic may have been created since. kafkajs' `resetOffsets` stores -1 to have `from` applied again.
+   * another topic may have been created since, and so does one that was deleted with its topic. kafkajs' `resetOffsets`
+   * stores -1 to have `from` applied again.
    */
   async #findUnstarted(): Promise<PartitionFilter | null> {
-    const stored = await fetchOffsets(this.#cluster, this.#groupId, null, false)
-    if (stored.every(({ offset }) => offset === -1)) return () => true
+    const { offsets: stored, hasForgottenCommits } = await fetchOffsets(
+      this.#cluster,
+      this.#groupId,
+      null,
+      false,
+    )
+    if (!hasForgottenCommits && stored.every(({ offset }) => offset === -1)) return () => true
     const cleared = new Set(stored.filter(({ offset }) => offset === -1).map(partitionName))
     return cleared.size === 0 ? null : (partition) => cleared.has(partitionName(partition))
   }

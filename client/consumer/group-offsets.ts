@@ -67,17 +67,18 @@ export async function committedOffsets(
   partitions: readonly TopicPartition[] | null,
   requireStable = true,
 ): Promise<CommittedOffset[]> {
-  return (await fetchOffsets(cluster, groupId, partitions, requireStable)).filter(({ offset }) => offset >= 0)
+  const { offsets } = await fetchOffsets(cluster, groupId, partitions, requireStable)
+  return offsets.filter(({ offset }) => offset >= 0)
 }
 
 /** Like `committedOffsets`, but includes the -2 that kafkajs stores for the beginning of a partition. */
 export async function storedOffsets(...args: Parameters<typeof fetchOffsets>): Promise<CommittedOffset[]> {
-  return (await fetchOffsets(...args)).filter(({ offset }) => offset !== -1)
+  return (await fetchOffsets(...args)).offsets.filter(({ offset }) => offset !== -1)
 }
 
 /**
  * A partition without an offset has -1. Without `partitions`, it is listed only if that value was stored, as kafkajs does
- * to clear an offset.
+ * to clear an offset. Only lograft reports that offsets were removed with their topic, and only without `partitions`.
  * @throws KafkaError
  */
 export function fetchOffsets(
@@ -85,7 +86,7 @@ export function fetchOffsets(
   groupId: string,
   partitions: readonly TopicPartition[] | null,
   requireStable: boolean,
-): Promise<CommittedOffset[]> {
+): Promise<{ offsets: CommittedOffset[]; hasForgottenCommits: boolean }> {
   return cluster.retry(`offsets of group ${groupId}`, async () => {
     const topics =
       partitions === null
@@ -97,16 +98,18 @@ export function fetchOffsets(
     const response = await cluster.requestCoordinator(groupId, OffsetFetch, (version) => ({
       ...(version >= 8 ? { groups: [{ groupId, topics }] } : { groupId, topics }),
       ...(version >= 7 && { requireStable }),
+      wantsForgottenCommits: partitions === null,
     }))
     const group = response.groups[0] ?? response
     expectNoError(group.errorCode, `group ${groupId}`)
-    return group.topics.flatMap(({ name, partitions: rows }) =>
+    const offsets = group.topics.flatMap(({ name, partitions: rows }) =>
       rows.map((row) => {
         expectNoError(row.errorCode, `partition ${name}-${row.partitionIndex}`)
         const { partitionIndex: partition, committedOffset: offset, committedLeaderEpoch: leaderEpoch } = row
         return { topic: name, partition, offset, leaderEpoch, metadata: row.metadata }
       }),
     )
+    return { offsets, hasForgottenCommits: response.groups[0]?.hasForgottenCommits === true }
   })
 }
 

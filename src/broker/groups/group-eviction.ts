@@ -71,7 +71,7 @@ export class GroupEviction {
   async check(coordinator: GroupExecutor): Promise<void> {
     try {
       const topics = await coordinator.execute({ type: 'findIdleTopics' })
-      if (topics.length === 0) return
+      if (topics === null) return
       // Catch up, so that the image has every pin.
       await this.#options.commands.catchUp()
       const ranges = await this.#rangesOf(topics)

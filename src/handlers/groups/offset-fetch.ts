@@ -20,6 +20,7 @@ type GroupResponse = NonNullable<Response['groups']>[number]
 interface Requested {
   readonly groupId: string
   readonly requireStable: boolean
+  readonly wantsForgottenCommits: boolean
   readonly member?: FetchOffsetsCommand['member']
 }
 
@@ -27,6 +28,7 @@ interface Requested {
 interface Group {
   readonly groupId: string
   readonly errorCode: number
+  readonly hasForgottenCommits?: boolean
   readonly topics: NonNullable<Response['topics']>
 }
 
@@ -36,7 +38,7 @@ export const offsetFetchHandler = handler(
   OffsetFetch,
   offsetFetchAccess,
   async (request, context): Promise<Response> => {
-    const { requireStable } = request
+    const { requireStable, wantsForgottenCommits } = request
     if (context.version >= 8) {
       const fetchGroup = context.version >= topicIdsSince ? fetchById : fetch
       const groups = await describeParts(
@@ -47,7 +49,7 @@ export const offsetFetchHandler = handler(
           const { groupId, topics, memberId, memberEpoch } = group
           const isMember = (memberId ?? '') !== '' || memberEpoch >= 0
           const member = isMember ? { id: memberId ?? '', epoch: memberEpoch } : undefined
-          return fetchGroup({ groupId, topics, requireStable, member }, context)
+          return fetchGroup({ groupId, topics, requireStable, wantsForgottenCommits, member }, context)
         },
       )
       return { groups }
@@ -60,7 +62,7 @@ export const offsetFetchHandler = handler(
 
 /** Fetches the offsets of topics that have ids instead of names. */
 async function fetchById(
-  { groupId, topics: requested, requireStable, member }: Requested & { readonly topics: GroupTopics },
+  { topics: requested, ...query }: Requested & { readonly topics: GroupTopics },
   context: RequestContext,
 ): Promise<GroupResponse> {
   const { topics } = context.broker.image
@@ -69,7 +71,7 @@ async function fetchById(
     ?.filter(isKnown)
     .map((topic) => ({ ...topic, name: topics.byId(topic.topicId)?.name ?? '' }))
   const unknown = requested?.filter((topic) => !isKnown(topic)) ?? []
-  const group = await fetch({ groupId, topics: known ?? null, requireStable, member }, context)
+  const group = await fetch({ ...query, topics: known ?? null }, context)
   if (group.errorCode !== 0) return group
   return {
     ...group,
@@ -85,7 +87,13 @@ async function fetchById(
 }
 
 async function fetch(
-  { groupId, topics, requireStable, member }: Requested & { readonly topics: RequestedTopics },
+  {
+    groupId,
+    topics,
+    requireStable,
+    wantsForgottenCommits,
+    member,
+  }: Requested & { readonly topics: RequestedTopics },
   context: RequestContext,
 ): Promise<Group> {
   return await askCoordinator(
@@ -99,7 +107,10 @@ async function fetch(
         member,
         topics: requested ?? null,
       })
-      return { groupId, topics: found.topics.map(topicOffsets), errorCode: 0 }
+      const group: Group = { groupId, topics: found.topics.map(topicOffsets), errorCode: 0 }
+      return wantsForgottenCommits && found.hasForgottenCommits
+        ? { ...group, hasForgottenCommits: true }
+        : group
     },
     (errorCode) => ({ groupId, topics: [], errorCode }),
   )

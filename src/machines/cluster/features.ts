@@ -105,6 +105,8 @@ export const featureLevels = {
   markerBytes: 10,
   /** The object store records how long the objects of a deleted topic, or of ended tiering, have waited for deletion. */
   recordedWaits: 10,
+  /** A group records that it has lost offsets with their topic. */
+  forgottenCommits: 10,
 } as const
 
 export type Feature = keyof typeof featureLevels

@@ -81,15 +81,23 @@ function recordOf(state: GroupsState, groupId: string): GroupRecord {
   const known = state.groups.get(groupId)
   if (known !== undefined) return known
   const membership: GroupMembership = simpleMembership
-  const record: GroupRecord = { membership, modern: null, offsets: new Map(), pending: new Map() }
+  const record: GroupRecord = {
+    membership,
+    modern: null,
+    offsets: new Map(),
+    pending: new Map(),
+    forgottenCommitMs: -1,
+  }
   state.groups.set(groupId, record)
   return record
 }
 
 function commitOffsets(
-  { offsets, pending }: GroupRecord,
+  record: GroupRecord,
   change: Extract<GroupChange, { type: 'offsetsCommitted' }>,
 ): void {
+  const { offsets, pending } = record
+  record.forgottenCommitMs = -1
   const { committedMs, expireMs } = change
   for (const { name, topicId, partitions } of change.topics) {
     for (const { index, offset, leaderEpoch, metadata } of partitions) {

@@ -62,6 +62,8 @@ export type GroupChange =
       readonly names: readonly string[]
       /** The ids are in the order of `names`. A change of the first release has none. */
       readonly topicIds: readonly string[]
+      /** Sets `forgottenCommitMs` of the groups that lose an offset. */
+      readonly marksGroups: boolean
     }
 
 const v0 = { versions: [0, 0], flexible: 0 } as const
@@ -166,7 +168,7 @@ export const groupChanges = changeCodec<GroupChange>({
   topicsForgotten: {
     kind: 5,
     layout: layout(
-      { names: array(string), topicIds: array(uuid).tag(0) },
+      { names: array(string), topicIds: array(uuid).tag(0), marksGroups: bool.tag(1) },
       { ...v0, name: 'topicsForgotten' },
     ),
     toWire: same,

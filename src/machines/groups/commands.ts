@@ -168,6 +168,8 @@ export interface TopicIdentity {
 export interface FetchedOffsets {
   /** The topics that the offsets were committed for, which may have been deleted since. */
   readonly committedFor: readonly TopicIdentity[]
+  /** Since its last commit, the group has lost offsets because their topic was deleted. */
+  readonly hasForgottenCommits: boolean
   readonly topics: readonly {
     readonly name: string
     readonly partitions: readonly {
@@ -272,7 +274,8 @@ export type GroupReplies = ModernReplies &
     listGroups: readonly GroupListing[]
     deleteGroup: null
     forgetTopics: null
-    findIdleTopics: readonly string[]
+    /** null if no group is to be evicted. */
+    findIdleTopics: readonly string[] | null
     /** `withUnread` names the evicted groups that may have had unread records. Until `isOver`, the command is repeated. */
     evict: { readonly withUnread: readonly string[]; readonly isOver: boolean }
     tick: null

@@ -40,11 +40,12 @@ interface IdleGroup {
 const backlogs = ['none', 'unknown', 'unread'] as const
 type Backlog = (typeof backlogs)[number]
 
-/** Returns the topics of the groups that may be evicted; none while the coordinator has room. */
-export function findIdleTopics(context: Context): string[] {
+/** Returns the topics of the groups that may be evicted; null if there is no such group, or the coordinator has room. */
+export function findIdleTopics(context: Context): string[] | null {
   const { state } = context
-  if (fillRatio(context, measureOffsets(state), state.groups.size) <= startRatio) return []
-  return [...new Set(idleGroups(context).flatMap(({ topics }) => topics))]
+  if (fillRatio(context, measureOffsets(state), state.groups.size) <= startRatio) return null
+  const idle = idleGroups(context)
+  return idle.length === 0 ? null : [...new Set(idle.flatMap(({ topics }) => topics))]
 }
 
 export function evict(context: Context, { ranges }: EvictCommand): GroupDecision {
@@ -87,11 +88,12 @@ function idleGroups({ state, now, settings, cluster }: Context): IdleGroup[] {
     // An Empty group that is live has pending ids, whose clients are about to join.
     if (group.phase === 'Empty' && state.live.has(groupId)) continue
     const topics = expirableTopics(group, record)
-    let activeMs = group.changedMs
+    let activeMs = Math.max(group.changedMs, record.forgottenCommitMs)
     for (const [, partitions] of topics) {
       for (const { committedMs } of partitions.values()) activeMs = Math.max(activeMs, committedMs)
     }
-    if (topics.length > 0 && now.wallMs - activeMs >= idleMinMs)
+    const isOnlyMarked = group.phase === 'Empty' && record.offsets.size === 0 && record.forgottenCommitMs >= 0
+    if ((topics.length > 0 || isOnlyMarked) && now.wallMs - activeMs >= idleMinMs)
       idle.push({ groupId, record, topics: topics.map(([name]) => name), activeMs })
   }
   return idle

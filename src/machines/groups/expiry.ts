@@ -11,6 +11,7 @@
  * that the client sent (OffsetCommit 2 to 4) replaces it, under the same conditions.
  * A consumer group with members counts as Stable. A share group and the offsets of a pinned group never expire.
  * An offset that a transaction may still replace stays, and so does its group.
+ * A group whose offsets were removed with their topic stays until they would have expired.
  * The marks of replayed dead letters stay until their topic is deleted.
  */
 
@@ -51,6 +52,7 @@ export function sweep(context: Context): GroupDecision {
     budget--
     for (const partitions of record.offsets.values()) budget -= partitions.size
     if (record.modern?.type === 'share') continue
+    if (record.offsets.size === 0 && remembersCommit(context, record)) continue
     const expired = pinned.has(groupId) ? [] : expiredOffsets(context, groupId, record)
     const change = deletionOf(state, groupId, expired)
     if (change !== null) changes.push(change)
@@ -62,6 +64,14 @@ export function sweep(context: Context): GroupDecision {
     ? { nextMs: now.monotonicMs + settings.offsetsRetentionCheckIntervalMs, groupIds: [], position: 0 }
     : { nextMs: now.monotonicMs, groupIds, position }
   return { changes, volatile: [{ type: 'sweepMoved', sweep: moved }], replies: [] }
+}
+
+function remembersCommit(
+  { now, settings }: Context,
+  { forgottenCommitMs, membership }: GroupRecord,
+): boolean {
+  const idleMs = now.wallMs - Math.max(forgottenCommitMs, membership.changedMs)
+  return forgottenCommitMs >= 0 && idleMs < (settings.offsetsRetentionMs ?? Number.POSITIVE_INFINITY)
 }
 
 function expiredProducers({ producers }: Readonly<GroupsState>, now: Now): number[] {

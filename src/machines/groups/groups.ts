@@ -136,7 +136,7 @@ function decide(context: Context, command: GroupCommand): GroupDecision {
     case 'deleteGroup':
       return deleteGroup(existingGroup(state, command.groupId), token)
     case 'forgetTopics':
-      return forgetTopics(state, command.topics, token)
+      return forgetTopics(context, command.topics)
     case 'findIdleTopics':
       return replyOnly(token, findIdleTopics(context))
     case 'evict':
@@ -180,15 +180,13 @@ function replyOnly(token: Token, reply: GroupReply): GroupDecision {
   return { changes: [], volatile: [], replies: [{ to: token, reply }] }
 }
 
-function forgetTopics(
-  state: Readonly<GroupsState>,
-  topics: readonly TopicIdentity[],
-  token: Token,
-): GroupDecision {
+function forgetTopics({ state, token, cluster }: Context, topics: readonly TopicIdentity[]): GroupDecision {
   const known = topics.filter((topic) => hasOffsets(state, topic))
   const names = known.map(({ name }) => name)
   const topicIds = known.map(({ topicId }) => topicId)
-  const changes: GroupChange[] = known.length > 0 ? [{ type: 'topicsForgotten', names, topicIds }] : []
+  const marksGroups = cluster.marksForgottenCommits?.() === true
+  const changes: GroupChange[] =
+    known.length > 0 ? [{ type: 'topicsForgotten', names, topicIds, marksGroups }] : []
   return { ...replyOnly(token, null), changes }
 }
 

@@ -71,6 +71,7 @@ const groupLayout = layout(
       isOutdated: bool,
       topicId: topicIdField,
     }).since(1),
+    forgottenCommitMs: int64.or(-1).tag(0),
   },
   options,
 )
@@ -91,11 +92,17 @@ const trailerLayout = layout(
 )
 
 /** Captures a group for the image. It copies only references, because memberships and offsets are immutable. */
-function capture(groupId: string, { membership, offsets, pending }: GroupRecord) {
+function capture(groupId: string, { membership, offsets, pending, forgottenCommitMs }: GroupRecord) {
   const topics: { name: string; indexes: number[]; committed: CommittedOffset[] }[] = []
   for (const [name, all] of offsets)
     topics.push({ name, indexes: [...all.keys()], committed: [...all.values()] })
-  return { groupId, membership, topics, pending: pending.size === 0 ? [] : listPending(pending) }
+  return {
+    groupId,
+    membership,
+    topics,
+    forgottenCommitMs,
+    pending: pending.size === 0 ? [] : listPending(pending),
+  }
 }
 
 function* encodeInSteps(state: Readonly<GroupsState>): Steps<Buffer> {
@@ -114,12 +121,12 @@ function* encodeInSteps(state: Readonly<GroupsState>): Steps<Buffer> {
   const writer = new Writer()
   writer.int16(version)
   writer.uvarint(groups.length + 1)
-  for (const { groupId, membership, pending, ...captured } of groups) {
+  for (const { groupId, membership, pending, forgottenCommitMs, ...captured } of groups) {
     const topics = captured.topics.map(({ name, indexes, committed }) => ({
       name,
       partitions: committed.map((offset, at) => ({ index: indexes[at] as number, ...offset })),
     }))
-    const group = { groupId, ...membershipToWire(membership), topics, pending }
+    const group = { groupId, ...membershipToWire(membership), topics, pending, forgottenCommitMs }
     groupLayout.encode(writer, group, version)
     if (work.isStepOver(weightOf(group))) yield
   }
@@ -163,7 +170,13 @@ function* decodeInSteps(image: Buffer): Steps<GroupsState> {
   return state
 }
 
-function recordOf({ groupId: _, topics, pending, ...membership }: ValueOf<typeof groupLayout>): GroupRecord {
+function recordOf({
+  groupId: _,
+  topics,
+  pending,
+  forgottenCommitMs,
+  ...membership
+}: ValueOf<typeof groupLayout>): GroupRecord {
   const offsets = new Map(
     topics.map(({ name, partitions }) => [
       name,
@@ -175,6 +188,7 @@ function recordOf({ groupId: _, topics, pending, ...membership }: ValueOf<typeof
     modern: null,
     offsets,
     pending: new Map(),
+    forgottenCommitMs,
   }
   for (const { topic, index, producerId, ...offset } of pending) {
     child(child(record.pending, topic), index).set(producerId, { ...offset, expireMs: -1 })

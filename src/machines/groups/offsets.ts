@@ -105,6 +105,7 @@ export function fetchOffsets(
     requireStable && record?.pending.get(name)?.has(index) === true
   const asked = topics ?? [...offsets].map(([name, all]) => ({ name, partitions: [...all.keys()] }))
   return {
+    hasForgottenCommits: record !== undefined && record.forgottenCommitMs >= 0,
     committedFor: asked.flatMap(({ name, partitions }) =>
       distinctTopics(
         name,

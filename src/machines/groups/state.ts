@@ -40,6 +40,11 @@ export interface GroupRecord {
   modern: ModernGroup | null
   readonly offsets: Offsets
   readonly pending: PendingOffsets
+  /**
+   * The time of the last commit that was removed with its topic; -1 if there is none, or the group has committed since.
+   * The group stays as long as that offset would have, so that its consumers do not take their next start for the first.
+   */
+  forgottenCommitMs: number
 }
 
 /** Committed offsets by topic name and partition. */
@@ -122,8 +127,8 @@ export const simpleMembership: GroupMembership = {
 export function newestMs(state: Readonly<GroupsState>): number {
   let newest = -1
   for (const { changedMs } of state.producers.values()) newest = Math.max(newest, changedMs)
-  for (const { membership, offsets } of state.groups.values()) {
-    newest = Math.max(newest, membership.changedMs)
+  for (const { membership, offsets, forgottenCommitMs } of state.groups.values()) {
+    newest = Math.max(newest, membership.changedMs, forgottenCommitMs)
     for (const partitions of offsets.values()) {
       for (const { committedMs } of partitions.values()) newest = Math.max(newest, committedMs)
     }

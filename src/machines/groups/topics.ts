@@ -7,6 +7,7 @@ import { sharedTopics } from '../share-state/state.ts'
 import type { GroupChange } from './changes.ts'
 import type { TopicIdentity } from './commands.ts'
 import { deletePending, removingPending } from './pending-offsets.ts'
+import { holdsMarks } from './replay-groups.ts'
 import type { CommittedOffset, GroupRecord, GroupsState } from './state.ts'
 
 /** The topics that have offsets in any group, pending ones and the delivery state of share groups included. */
@@ -41,13 +42,22 @@ export function hasOffsets(
 
 export function removeTopics(
   state: GroupsState,
-  { names, topicIds }: Extract<GroupChange, { type: 'topicsForgotten' }>,
+  { names, topicIds, marksGroups }: Extract<GroupChange, { type: 'topicsForgotten' }>,
 ): void {
   for (const [groupId, record] of state.groups) {
     removingPending(state, groupId, () => {
-      for (const [at, name] of names.entries()) removeTopic(record, name, topicIds[at])
+      for (const [at, name] of names.entries()) {
+        if (marksGroups && !holdsMarks(groupId, name)) markGroup(record, name, topicIds[at])
+        removeTopic(record, name, topicIds[at])
+      }
     })
   }
+}
+
+function markGroup(record: GroupRecord, name: string, topicId: string | undefined): void {
+  for (const offset of record.offsets.get(name)?.values() ?? [])
+    if (offset.topicId === topicId)
+      record.forgottenCommitMs = Math.max(record.forgottenCommitMs, offset.committedMs)
 }
 
 /** Removes a group's offsets of a topic. Without a topic id, it removes all offsets under the name. */

@@ -34,6 +34,8 @@ export const OffsetFetch = api({
       }).nullable,
     }).since(8),
     requireStable: bool.since(7),
+    /** This extension of lograft asks for `hasForgottenCommits`, which other clients are not sent. */
+    wantsForgottenCommits: bool.since(8).or(false).tag(10_000).ignorable,
   },
   response: {
     throttleTimeMs: int32.since(3).ignorable,
@@ -62,6 +64,8 @@ export const OffsetFetch = api({
         }),
       }),
       errorCode: int16.or(0),
+      /** Since its last commit, the group has lost offsets because their topic was deleted. */
+      hasForgottenCommits: bool.or(false).tag(10_000),
     }).since(8),
   },
 })

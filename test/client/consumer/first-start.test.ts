@@ -41,7 +41,10 @@ function groupOn(stage: Stage, protocol: ConsumerOptions) {
 for (const protocol of [{}, { groupProtocol: 'consumer' }] as const) {
   const test = (title: string, scenario: (stage: Stage & ReturnType<typeof groupOn>) => Promise<string[]>) =>
     t.test(`${title} ${JSON.stringify(protocol)}`, async (t) => {
-      const settings = { 'group.initial.rebalance.delay.ms': 3_000 }
+      const settings = {
+        'group.initial.rebalance.delay.ms': 3_000,
+        'offsets.retention.check.interval.ms': 60_000,
+      }
       await simulated({ topics, settings, summary: false }, async (stage) => {
         await stage.send(2, 2)
         const group = groupOn(stage, protocol)
@@ -50,6 +53,22 @@ for (const protocol of [{}, { groupProtocol: 'consumer' }] as const) {
         t.same(group.seen.toSorted(), expected)
       })
     })
+
+  test('a stopped group reads its only topic from the beginning when that was created again', async (stage) => {
+    const { client, connect, cluster, join, sleep } = stage
+    const first = await join('a')
+    await sleep('10s')
+    await first.call((consumer) => consumer.close())
+    await client.admin().deleteTopics(['jobs'])
+    await sleep('2m')
+    await client.admin().createTopics([{ name: 'jobs', partitions: 2 }])
+    await connect()
+      .producer()
+      .sendAll([0, 1].map((partition) => ({ topic: 'jobs', partition, value: 'new' })))
+    for (const broker of cluster.brokers) await broker.restart()
+    await Promise.all([join('b'), join('c'), join('other', { groupId: 'new' })])
+    return ['jobs-0@0', 'jobs-1@0']
+  })
 
   test('a record that is sent while the member joins is delivered', async ({ join, send, sleep }) => {
     await join('a')

@@ -20,14 +20,19 @@ function coordinator(settings: Partial<GroupSettings>) {
   const byName = (name: string) => ({ name, id: topicId, placements: name === 'grown' ? [[], []] : [[]] })
   const harness = new GroupsHarness(
     { offsetsRetentionCheckIntervalMs: day, groupMaxSessionTimeoutMs: 20 * day, ...settings },
-    { ...emptyCluster, topics: { ...emptyCluster.topics, byName }, pinnedGroups: () => new Set(['pinned']) },
+    {
+      ...emptyCluster,
+      topics: { ...emptyCluster.topics, byName },
+      pinnedGroups: () => new Set(['pinned']),
+      marksForgottenCommits: () => true,
+    },
   )
   const commit = (groupId: string, offset = 10, topic = 't') =>
     new Client(harness, groupId, { groupId }).commit(topic, 0, offset).value
   /** Returns the groups that have gone. */
   const evict = () => {
     const before = [...harness.state.groups.keys()]
-    if (harness.ask({ type: 'findIdleTopics' }).value.length > 0) harness.ask({ type: 'evict', ranges })
+    if (harness.ask({ type: 'findIdleTopics' }).value !== null) harness.ask({ type: 'evict', ranges })
     harness.checkReplica()
     return before.filter((groupId) => !harness.state.groups.has(groupId))
   }
@@ -153,4 +158,34 @@ t.test('with a retention, nothing goes earlier', async (t) => {
   commit('idle')
   harness.advance(29 * day)
   t.strictSame(evict(), [])
+})
+
+t.test('a group whose topic was deleted stays as long as its offsets would have', async (t) => {
+  const forgotten = (settings: Partial<GroupSettings>) => {
+    const fixture = coordinator(settings)
+    for (const groupId of ['g', replayGroupOf('t')]) fixture.commit(groupId)
+    fixture.harness.ask({ type: 'forgetTopics', topics: [{ name: 't', topicId }] })
+    fixture.harness.advance(2 * day)
+    fixture.harness.failOver()
+    fixture.harness.checkReplica()
+    t.strictSame([...fixture.harness.state.groups.keys()], ['g'])
+    return fixture
+  }
+  const crowded = forgotten({ groupsMax: 4 })
+  for (const groupId of ['a', 'b', 'c']) crowded.commit(groupId)
+  t.strictSame(crowded.evict(), [])
+  crowded.harness.advance(8 * day)
+  t.strictSame(crowded.evict(), ['g', 'a'])
+
+  const expiring = forgotten({ offsetsRetentionMs: 3 * day })
+  expiring.harness.advance(5 * day)
+  t.equal(expiring.harness.state.groups.size, 0)
+
+  const { harness, commit } = forgotten({})
+  const isMarked = () =>
+    harness.ask({ type: 'fetchOffsets', groupId: 'g', topics: null, requireStable: false }).value
+      .hasForgottenCommits
+  t.ok(isMarked())
+  commit('g')
+  t.notOk(isMarked())
 })

@@ -95,7 +95,7 @@ export function restoredGroups(old: Readonly<GroupsState>): GroupsState {
   const state = { ...emptyGroupsState(), delivery: old.delivery }
   // Give emptied groups the newest time in the state: offsets expire from a group's last change, which may be old.
   const changedMs = newestMs(old)
-  for (const [groupId, { membership, modern, offsets }] of old.groups) {
+  for (const [groupId, { membership, modern, offsets, forgottenCommitMs }] of old.groups) {
     const hadMembers = membership.members.length + (modern?.members.size ?? 0) > 0
     const generation = membership.generation + 1
     const emptied = { ...membership, generation, protocol: null, leader: null, members: [], changedMs }
@@ -107,6 +107,7 @@ export function restoredGroups(old: Readonly<GroupsState>): GroupsState {
       },
       offsets,
       pending: new Map(),
+      forgottenCommitMs,
     })
   }
   return state
