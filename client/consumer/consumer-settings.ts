@@ -83,8 +83,9 @@ export interface ConsumerOptions extends HandlerOptions {
   readonly groupInstanceId?: string
   /**
    * Where to start: 'beginning', 'end', an offset or `{ timestamp }`. Defaults to 'beginning' with a `groupId`, and to
-   * 'end' without one. For a group it applies only to the first start, when the group has no offset in any topic.
-   * Afterwards a partition without an offset is read from its beginning, also in a topic that is new to the group. A start
+   * 'end' without one. For a group it applies only to the first start, before the group's first commit in any topic.
+   * Afterwards a partition without an offset is read from its beginning, also in a new or re-created topic. Apache Kafka
+   * forgets a group's start once all its topics are deleted, so there `from` then applies again. A start
    * other than 'beginning' is committed before the partition's first record is delivered, even without `autoCommit`.
    */
   readonly from?: Position
@@ -116,6 +117,7 @@ export interface ConsumerOptions extends HandlerOptions {
   /**
    * Ends the loop when every partition has been read to the end that it had at first. Use this instead of comparing
    * offsets with `highWatermark`, because the last offsets may belong to markers, or to aborted or compacted records.
+   * With 'read_committed' it also stops at a transaction that was open then: it logs a warning, and `heldBack` has the offsets.
    */
   readonly stopAtEnd?: boolean
   /** enable.auto.commit: commit processed records periodically. On by default with `groupId`. */

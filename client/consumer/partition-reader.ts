@@ -87,6 +87,8 @@ export class PartitionReader {
   readableEnd = -1
   /** With `stopAtEnd`, the end that the partition had at first; else Infinity. */
   stopAt = Infinity
+  /** The high watermark from just before `stopAt` was looked up, if an open transaction can keep that lower; else -1. */
+  firstHighWatermark = -1
   isPaused = false
   /** The dispatcher takes no more records for now, as behind a stuck one. Like a paused partition, it must not fill the buffer. */
   isStalled = false

@@ -34,8 +34,7 @@ export async function findStartPositions(
 ): Promise<StartPosition[]> {
   const { groupId, isolation, stopAtEnd } = settings
   const endless = stopAtEnd ? readers.filter(({ stopAt }) => stopAt === Infinity) : []
-  const ends = endless.length > 0 ? await offsetsOf(cluster, endless, () => 'end', isolation) : []
-  for (const end of ends) end.reader.stopAt = end.offset
+  if (endless.length > 0) await findEnds(cluster, endless, isolation)
   const inGroup = readers.filter((reader) => reader.start === 'committed')
   const committed =
     groupId === null || inGroup.length === 0
@@ -76,6 +75,19 @@ export async function findStartPositions(
       isBeyondEnd: false,
     })),
   ]
+}
+
+/** The high watermarks are read first, so that a lower end can only be due to an open transaction. */
+async function findEnds(
+  cluster: Cluster,
+  readers: readonly PartitionReader[],
+  isolation: Isolation,
+): Promise<void> {
+  if (isolation === 'read_committed')
+    for (const { reader, offset } of await offsetsOf(cluster, readers, () => 'end', 'read_uncommitted'))
+      reader.firstHighWatermark = offset
+  for (const { reader, offset } of await offsetsOf(cluster, readers, () => 'end', isolation))
+    reader.stopAt = offset
 }
 
 /**

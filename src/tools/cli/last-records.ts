@@ -58,6 +58,7 @@ async function lastOffsets(
     stopAtEnd: true,
     offsetReset: 'earliest',
   })
+  consumer.warnsOfHeldBack = false
   for await (const { partition, records } of consumer.batches()) {
     const kept = offsets.get(partition) ?? []
     for (const { offset } of records) kept.push(offset)

@@ -1,8 +1,6 @@
 /** Warns when `consume` prints less than the range that it was asked for. */
-import type { Admin, ConsumerPosition, PartitionOffset, TopicPartition } from '../../../client/client.ts'
-import { partitionName } from '../../../client/internal.ts'
-import { sumOf } from '../../base/sum.ts'
-import { count, named } from './format.ts'
+import type { Admin, TopicPartition } from '../../../client/client.ts'
+import { named } from './format.ts'
 import { printWarning } from './terminal.ts'
 
 /** The timestamps of deleted records are unknown, so any log that has lost its start and begins later may lack some. */
@@ -27,21 +25,6 @@ export async function warnOfDeletedSince(
   printWarning(
     `records since ${new Date(timestamp).toISOString()} may have been deleted from ${partitionsText(late)}: ` +
       `partition ${first.partition} ${begin}`,
-  )
-}
-
-/** @param ends the high watermarks from before the consumer has looked up where it stops */
-export function warnOfOpenTransactions(
-  ends: readonly PartitionOffset[],
-  positions: readonly ConsumerPosition[],
-): void {
-  const endOf = new Map(ends.map((end) => [partitionName(end), end.offset]))
-  const unread = (one: ConsumerPosition): number => (endOf.get(partitionName(one)) ?? 0) - one.position
-  const held = positions.filter((one) => one.position >= 0 && unread(one) > 0)
-  if (held.length === 0) return
-  printWarning(
-    `an open transaction holds back the last ${count(sumOf(held, unread), 'offset')} of ${partitionsText(held)}; ` +
-      'read again when it has ended, or pass --isolation read_uncommitted',
   )
 }
 

@@ -6,7 +6,6 @@ import type {
   Consumer,
   ConsumerBatch,
   ConsumerOptions,
-  PartitionOffset,
   TopicPartition,
 } from '../../../../client/client.ts'
 import { asKafkaError, type Isolation, partitionName, partitionsOf } from '../../../../client/internal.ts'
@@ -14,7 +13,7 @@ import { UsageError } from '../errors.ts'
 import { visibleBytes, visibleJson } from '../format.ts'
 import { findLastRecords } from '../last-records.ts'
 import type { ReadStart } from '../option-values.ts'
-import { warnOfDeletedSince, warnOfOpenTransactions } from '../partial-reads.ts'
+import { warnOfDeletedSince } from '../partial-reads.ts'
 import { jsonLine, type RecordFormatter, recordFormatter, type ShownRecord } from '../record-format.ts'
 import type { RecordQueryFlags } from '../record-selection.ts'
 import { interruptSignal, isOutputClosed, printBytes, printMessage, startProgressBar } from '../terminal.ts'
@@ -53,12 +52,11 @@ export async function runConsume(topic: string, flags: ConsumeFlags): Promise<vo
   const interrupted = interruptSignal()
   await withClient(flags, async (client, findRegistry) => {
     const { show, checkIsComplete } = await presenter(flags, findRegistry)
-    const plan = await planRead(client, topic, flags, interrupted).catch((error: unknown) => {
+    const options = await planRead(client, topic, flags, interrupted).catch((error: unknown) => {
       if (interrupted.aborted) return null
       throw error
     })
-    if (plan === null || interrupted.aborted) return
-    const { options, ends } = plan
+    if (options === null || interrupted.aborted) return
     if (flags.groupProtocol === 'share') {
       const read = {
         groupId: flags.group ?? '',
@@ -74,9 +72,8 @@ export async function runConsume(topic: string, flags: ConsumeFlags): Promise<vo
     const consumer = client.consumer(options)
     const stop = (): void => void consumer.close()
     interrupted.addEventListener('abort', stop)
-    const isAtEnd = await printRecords(consumer, flags, show, format)
+    await printRecords(consumer, flags, show, format)
     interrupted.removeEventListener('abort', stop)
-    if (isAtEnd && !interrupted.aborted) warnOfOpenTransactions(ends, consumer.positions)
     checkIsComplete()
   })
 }
@@ -121,17 +118,16 @@ function checkGroupProtocol({ group, groupProtocol, exitAtEnd, hasIsolation }: C
     )
 }
 
-/** Returns the consumer's options, and the high watermarks if a transaction could make it stop before them. */
 async function planRead(
   client: Client,
   topic: string,
   flags: ConsumeFlags,
   interrupted: AbortSignal,
-): Promise<{ options: ConsumerOptions; ends: readonly PartitionOffset[] }> {
+): Promise<ConsumerOptions> {
   const admin = client.admin({ signal: interrupted })
   // Describe the topic first, to fail at once if it is missing: a consumer would wait for it to appear.
   const all = partitionsOf(await admin.describeTopics([topic]))
-  const { partition, from, isolation, exitAtEnd } = flags
+  const { partition, from } = flags
   if (partition !== undefined && all[partition] === undefined)
     throw new UsageError(`--partition ${partition}: topic ${topic} has ${all.length} partitions`)
   const read = all.filter((one) => one.partition === (partition ?? one.partition))
@@ -140,9 +136,7 @@ async function planRead(
   const led = read.filter(({ leader }) => leader >= 0).map(bare)
   if (typeof from === 'object' && 'timestamp' in from)
     await warnOfDeletedSince(admin, await withoutOffset(admin, led, flags), from.timestamp)
-  const mayStopEarly = exitAtEnd === true && isolation === 'read_committed'
-  const ends = mayStopEarly ? await admin.listOffsets(led.map((one) => ({ ...one, at: 'end' }))) : []
-  return { options: await consumerOptions(client, topic, read.map(bare), flags, interrupted), ends }
+  return await consumerOptions(client, topic, read.map(bare), flags, interrupted)
 }
 
 /** The partitions to which --from applies. */
@@ -196,13 +190,12 @@ async function consumerOptions(
   }
 }
 
-/** Resolves with false if it has stopped before the consumer has. */
 async function printRecords(
   consumer: Consumer,
   flags: ConsumeFlags,
   show: Presenter,
   format: RecordFormatter,
-): Promise<boolean> {
+): Promise<void> {
   const countMax = flags.count ?? Number.POSITIVE_INFINITY
   // No bar when the records themselves go to the terminal.
   const bar = await startProgressBar('consume', process.stdout.isTTY ? 0 : (flags.count ?? 0))
@@ -212,16 +205,15 @@ async function printRecords(
       const records = await show(batch.records, countMax - count)
       await printBytes(formatAll(records, format))
       // The output is closed, so stop before these records count as processed.
-      if (isOutputClosed()) return false
+      if (isOutputClosed()) return
       count += records.length
       bar.update(count)
       if (count < countMax) continue
-      if (flags.group === undefined) return false
+      if (flags.group === undefined) return
       // After a whole batch, commit the consumer's position, which also skips the transaction markers that follow it.
       await (records.length === batch.records.length ? consumer.commit() : commitPrinted(consumer, records))
-      return false
+      return
     }
-    return true
   } finally {
     bar.stop()
   }

@@ -135,7 +135,7 @@ t.test('consume skips aborted transactions, and says where an open one ends it',
   const open = await begin('c')
   await producer.send({ topic: 'paid', value: 'd' })
   const consume = (flags = '') => run(`consume paid --exit-at-end --format %v ${flags}`.trim())
-  const held = /open transaction holds back the last 2 offsets of partition 0 of paid/
+  const held = /^.*open transaction holds back paid-0 from offset 8;.*\n$/
   t.match(await consume(), { code: 0, stdout: /^ab$/, stderr: held })
   t.match(await consume('--from -1'), { stdout: /^b$/, stderr: held })
   t.match(await consume('--count 2'), { stdout: /^ab$/, stderr: /^$/ })
