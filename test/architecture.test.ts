@@ -464,6 +464,7 @@ const readOnlyViews = [
   'src/machines/security/authorizer.ts',
   'src/remote/remote-metrics.ts',
   'src/server/http-admission.ts',
+  'src/machines/groups/partition-lags.ts',
   'src/machines/share-state/state.ts',
   'src/machines/share-state/waiting-page.ts',
   'src/machines/share-state/waiting-records.ts',

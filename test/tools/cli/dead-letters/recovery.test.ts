@@ -2,7 +2,14 @@
 /** Which dead letters are pending, and which have their original, after a restore or a loss. */
 import t from 'tap'
 import type { Client } from '../../../../client/client.ts'
-import { consent, Queue, reject, target, topicConfig } from '../../../broker/dead-letters/queue.ts'
+import {
+  consent,
+  headersOnly,
+  Queue,
+  reject,
+  target,
+  topicConfig,
+} from '../../../broker/dead-letters/queue.ts'
 import { failureHeaders } from '../../../support/dead-letters.ts'
 import { SimulatedCluster } from '../../../support/simulated-cluster.ts'
 import { Site } from '../../backup/site.ts'
@@ -72,6 +79,7 @@ t.test('a dead letter finds its original after a restore', async (t) => {
 t.test('a record that has taken the offset of a lost original is not replayed', (t) =>
   Queue.run({}, async (queue) => {
     const { cluster } = queue
+    await queue.configure(headersOnly)
     const directory = await cluster.createTopic('lost', 1)
     await queue.createTarget()
     await cluster.produce('lost', ['done', 'failed'])
