@@ -72,7 +72,7 @@ export function resendRoutes(app: FastifyInstance, context: HttpContext, topics:
       throw new HttpProblem(
         409,
         'Compacted topic',
-        `the record was not sent: it would replace any newer value of its key in topic '${name}', which needs overwrite`,
+        `the record was not sent: it would replace any newer value of its key in the compacted topic '${name}'. Pass "overwrite":true to accept that`,
       )
     const destination = { name, partitionCount: topic.partitionCount }
     const task = { source, expectedTimestamp: request.body.timestamp, destination, rules }
@@ -127,7 +127,7 @@ async function requirePending(
     throw new HttpProblem(
       409,
       'Already replayed',
-      'the record was not sent: it is marked as replayed or dismissed, and only pending: false repeats that',
+      'the record was not sent: it is marked as replayed or dismissed. Pass "pending":false to send it anyway',
     )
 }
 
