@@ -68,7 +68,7 @@ export class PartitionReader {
   startedAt: number | null = null
   /** The target of the application's `seek`, until a record is delivered from there. */
   soughtTo: Position | null = null
-  /** The application has chosen the exact offset from which it reads, as one does that continues a state of its own. */
+  /** The application's last `seek` named an offset, which suggests that it continues a state of its own. */
   isPlacedByOffset = false
   /**
    * The id of the topic to which `position` belongs: a topic that was deleted and created again is another log

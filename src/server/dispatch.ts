@@ -91,7 +91,7 @@ export class Dispatch {
     return { handler, version: apiVersion }
   }
 
-  /** Counts the entries of a request without keeping them. One that `run` will reject has none. */
+  /** Counts the entries of a request without keeping them. Returns 0 for a request that `run` will reject. */
   entriesOf(frame: Buffer, { handler: { api }, version }: Route): number {
     if (!isServed(api, version)) return 0
     const reader = this.#readerOf(frame)

@@ -205,7 +205,7 @@ class Planner {
         shouldGrow && health !== 'leaderless' && reassignment === null,
     )
     const moves = plan.moves.map((move): ReasonedMove => ({ ...move, reason: 'growth' }))
-    // A broker whose report is late may well have the space.
+    // Report no obstacle before every connected broker has reported its disk, because one of them may have space.
     const isMeasured = brokers.every(({ presence, disk }) => disk !== null || !isConnected(presence))
     const { length } = plan.unplaced
     const obstacle = `${length} partition${length === 1 ? '' : 's'} cannot grow to ${fullFactor} replicas until enough hosts have disk space`

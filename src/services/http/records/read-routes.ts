@@ -96,7 +96,7 @@ async function heldBackOf({ reader }: PageSource, { ends }: Bounds): Promise<Gap
     .map(([partition, to]) => ({ partition, from: ends.get(partition) ?? to, to }))
     .filter(({ from, to }) => from < to)
   if (ranges.length === 0) return []
-  // An end that has moved on was only overtaken by new records.
+  // If the last stable offset has advanced meanwhile, the difference came from new records and not from a transaction.
   const stable = await reader.listOffsets(
     ranges.map(({ partition }) => partition),
     'end',

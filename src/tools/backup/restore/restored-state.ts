@@ -57,7 +57,10 @@ export function restoredCluster(old: Readonly<ClusterState>, target: NewCluster)
   return state
 }
 
-/** Nobody has chosen one replica for a topic that had more. With three it grows again, and with two the status names it. */
+/**
+ * A restored topic has one replica, which is not a choice if it had more. A topic that had three grows again. One whose
+ * chosen factor was two gets no source, so that `cluster status` names it.
+ */
 function restoredFactorSource(topic: Topic): Pick<Topic, 'factorSource'> {
   const { factorSource } = topic
   const factor = intendedReplicas(topic, 0).length
