@@ -47,12 +47,12 @@ export function handler<A extends AnyApi>(
     releasesFrame?: boolean
     refuse?: (error: ErrorFields) => ResponseInput<A>
     /** Whether the handler holds rows that grow with the broker's state while it awaits something (`buildWide`). */
-    isWide?: boolean | ((request: RequestOf<A>) => boolean)
+    isWide?: boolean | ((request: RequestOf<A>, context: RequestContext) => boolean)
   } = {},
 ): ApiHandler {
   const { isWide = false } = options
   const handleInTurn: typeof handle = (request, context) =>
-    (typeof isWide === 'boolean' ? isWide : isWide(request))
+    (typeof isWide === 'boolean' ? isWide : isWide(request, context))
       ? context.buildWide(api.name, () => handle(request, context))
       : handle(request, context)
   const handleAllowed = withCopyGuard(api, guard, isWide === false ? handle : handleInTurn)

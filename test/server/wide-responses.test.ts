@@ -1,10 +1,13 @@
 /** Small requests whose responses grow with the broker's state, from many connections at once. */
 import t from 'tap'
+import { errorName } from '../../src/base/error-codes.ts'
 import { unrestricted } from '../../src/handlers/access.ts'
 import { handler } from '../../src/handlers/handler.ts'
 import { DescribeGroups } from '../../src/protocol/apis/describe-groups.ts'
 import { ListGroups } from '../../src/protocol/apis/list-groups.ts'
+import { OffsetFetch } from '../../src/protocol/apis/offset-fetch.ts'
 import { SyncGroup } from '../../src/protocol/apis/sync-group.ts'
+import { Node } from '../support/node.ts'
 import { startServer } from './fixture.ts'
 import { turns } from './world.ts'
 
@@ -69,4 +72,16 @@ t.test('responses that nobody reads stay near their share, whatever their API', 
     { message: /SyncGroup v0: .*no memory is free for a response/ },
   )
   t.ok(await (await ask()).frame(), 'the spool has made room for a client that reads')
+})
+
+t.test('OffsetFetch does not repeat the metadata of a partition without limit', async (t) => {
+  const node = await Node.start(t)
+  await node.createTopic('events')
+  await node.commit('g', 'events', 1)
+  const errorOf = async (length: number) => {
+    const topics = [{ name: 'events', partitionIndexes: Array.from({ length }, () => 0) }]
+    return errorName((await node.ask(OffsetFetch, { groupId: 'g', topics }, 7)).errorCode)
+  }
+  t.equal(await errorOf(1001), 'NONE')
+  t.equal(await errorOf(1002), 'INVALID_REQUEST')
 })

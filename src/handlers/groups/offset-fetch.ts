@@ -9,6 +9,7 @@ import { OffsetFetch } from '../../protocol/apis/offset-fetch.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { describeParts } from '../repeated-parts.ts'
+import { checkRepeatedPartitions } from '../request-parts.ts'
 import { askCoordinator } from './group-coordinator.ts'
 import { failedTopic, offsetFetchAccess } from './offset-fetch-access.ts'
 
@@ -58,6 +59,10 @@ export const offsetFetchHandler = handler(
     if (context.version >= 2 || errorCode === 0) return { topics, errorCode }
     return { topics: failed(request.topics, errorCode) }
   },
+  {
+    isWide: (request, { version }) =>
+      (version >= 8 ? request.groups : [request]).some(({ topics }) => topics === null),
+  },
 )
 
 /** Fetches the offsets of topics that have ids instead of names. */
@@ -101,6 +106,7 @@ async function fetch(
     groupId,
     async () => {
       const requested = topics?.map(({ name, partitionIndexes }) => ({ name, partitions: partitionIndexes }))
+      checkRepeatedPartitions((requested ?? []).map(({ name, partitions }) => [name, partitions]))
       const found = await context.broker.coordinators.fetchOffsets({
         groupId,
         requireStable,
