@@ -11,7 +11,7 @@
 import type { SeededRandom } from './seeded-random.ts'
 
 const pageSize = 4096
-const sectorSize = 512
+export const sectorSize = 512
 
 type Pending = { kind: 'write'; position: number; bytes: Buffer } | { kind: 'truncate'; size: number }
 

@@ -16,7 +16,7 @@ import { Faulted } from '../../base/errors.ts'
 import { isForeignName } from '../../io/foreign-files.ts'
 import type { Clock, Disk, File } from '../../io/world.ts'
 import type { SeededRandom } from './seeded-random.ts'
-import { SimContent, type WriteListener } from './sim-content.ts'
+import { SimContent, sectorSize, type WriteListener } from './sim-content.ts'
 import { failure, partsOf, SimDirectory, type SimNode, simulated } from './sim-directory.ts'
 import { WindowsRules } from './windows-rules.ts'
 
@@ -62,7 +62,7 @@ export interface SimDiskOptions {
   readonly device?: (operation: DiskOperation) => Promise<void>
   /**
    * How many bytes of a write are in the file while the device is still working on it; half of them by
-   * default.
+   * default. The cut moves back to the start of its sector.
    */
   readonly partialBytes?: (bytes: number) => number
 }
@@ -418,7 +418,9 @@ class SimFile implements File {
     await this.#mount.device(operation)
     const fault = this.#mount.faultOf(operation)
     const end = fault === null ? bytes : fault.written
-    const some = Math.min(end, this.#mount.partialBytes(bytes))
+    const partial = this.#mount.partialBytes(bytes)
+    // No crash cuts a write inside a sector: a disk writes whole ones, and Linux ends a killed write between pages.
+    const some = partial >= end ? end : Math.max(0, partial - ((position + partial) % sectorSize))
     this.#copy(buffers, position, 0, some)
     if (some < end) {
       await this.#mount.device(operation)

@@ -183,22 +183,23 @@ t.test('a killed process leaves its data, and changes nothing more', async (t) =
   t.ok(disk.mount().lock('/lock'), 'its lock is free')
 })
 
-t.test('a crash during an asynchronous write leaves nothing, a part, or all of it', async (t) => {
+t.test('a crash during an asynchronous write leaves nothing, whole sectors, or all of it', async (t) => {
   const buffers = ['ab', 'cdef', '', 'gh'].map((text) => Buffer.from(text))
+  const before = '1'.repeat(509)
   for (const [waits, seen] of [
-    [0, '12'],
-    [1, '12abc'],
-    [2, '12abcdefgh'],
+    [0, before],
+    [1, `${before}abc`],
+    [2, `${before}abcdefgh`],
   ] as const) {
     // biome-ignore format: one table
     const held: (() => void)[] = []
     const disk = new SimDisk({
       device: () => new Promise((resolve) => held.push(resolve)),
-      partialBytes: () => 3,
+      partialBytes: () => 5,
     })
     const file = disk.mount().open('/f', 'create')
-    file.write([Buffer.from('12')], 0)
-    const writing = file.writeAsync(buffers, 2)
+    file.write([Buffer.from(before)], 0)
+    const writing = file.writeAsync(buffers, before.length)
     for (let i = 0; i < waits; i++) {
       held.shift()?.()
       await new Promise((resolve) => setImmediate(resolve))
