@@ -130,6 +130,9 @@ export class Migration {
       target: target.cluster,
       follow,
       signal,
+      onBatches: (topicId, topic, batches) => {
+        if (this.#checksSchemas) this.#schemaUse.inspect(topicId, topic, batches)
+      },
       deletableEnd: (partition) => {
         if (this.#targetState.phase !== 'copying') return null
         return this.#reached.starts.get(partitionName(partition)) ?? 0
@@ -267,6 +270,10 @@ export class Migration {
   get #copiesSettings(): boolean {
     const { phase, isRecorded } = this.#targetState
     return phase === 'copying' || (!isRecorded && !this.#isFollowing)
+  }
+
+  get #checksSchemas(): boolean {
+    return this.#options.source.registry === null && this.#options.omitsSchemas !== true
   }
 
   get #nowMs(): number {
@@ -515,8 +522,7 @@ export class Migration {
   }
 
   async #missingSchemas(): Promise<Remark[]> {
-    const { source, omitsSchemas } = this.#options
-    if (source.registry !== null || omitsSchemas === true) return []
+    if (!this.#checksSchemas) return []
     return orProblem(wholeRegistry, async () =>
       this.#schemaUse.findProblems((await this.#listTopics()).pairs),
     )

@@ -1,8 +1,8 @@
 /**
  * Finds the topics whose records name schemas, for a run that was told neither to copy the schemas nor to leave them out.
- * The target's registry would give their ids to other schemas. It reads samples, because records are copied without
- * being decompressed, and a later run copies none of them. A topic that has a subject in the registry is read until the
- * first such record.
+ * The target's registry would give their ids to other schemas. It inspects every batch that the run copies. A dry run, a
+ * comparison and a later run copy few or none, and must not read every topic again, so they rely on samples. A topic
+ * that has a subject in the registry is read until the first such record.
  */
 import type { TopicPartition } from '../../../client/client.ts'
 import {
@@ -71,8 +71,21 @@ export class SchemaUse {
   /** By name and id. */
   #topics = new Map<string, SampledTopic>()
 
+  /** By name and id: whether the copied records name schemas even without a sign of a registry. */
+  readonly #copied = new Map<string, boolean>()
+
   constructor(source: Side) {
     this.#source = source
+  }
+
+  /** Takes the batches that are copied. Each is judged on its own, because it comes from one producer. */
+  inspect(topicId: string, topic: string, batches: readonly Buffer[]): void {
+    const key = `${topic} ${topicId}`
+    for (const batch of batches) {
+      if (this.#copied.get(key) === true) return
+      const records = recordsOf(batch)
+      if (namesSchemas(records, true)) this.#copied.set(key, namesSchemas(records, false))
+    }
   }
 
   /** Returns a problem for each such topic. A further call samples only the partitions that were empty. @throws SideError */
@@ -80,6 +93,7 @@ export class SchemaUse {
     const topics = pairs.map((pair) => {
       const key = `${pair.name} ${pair.source.topicId}`
       const state = this.#topics.get(key) ?? { isFound: false, sampled: new Set() }
+      state.isFound ||= this.#copied.get(key) === true
       const places = pair.source.partitions
         .filter(({ index }) => !state.isFound && !state.sampled.has(index))
         .map(({ index }) => ({ topic: pair.name, topicId: pair.source.topicId, partition: index }))
@@ -88,12 +102,13 @@ export class SchemaUse {
     this.#topics = new Map(topics.map(({ key, state }) => [key, state]))
     const all = topics.flatMap(({ places }) => places)
     const [starts, ends] = [await this.#offsetsAt(all, 'beginning'), await this.#offsetsAt(all, 'end')]
-    const registry = all.length > 0 ? await this.#findRegistry() : null
+    const registry = all.length > 0 || this.#copied.size > 0 ? await this.#findRegistry() : null
     const hasRegistry = registry !== null
     const hasRecords = [...ends].some(([name, end]) => end > (starts.get(name) ?? 0))
     const registered =
       registry?.topicId && hasRecords ? await this.#topicsWithSubjects(registry.topicId) : null
     return await forEachResource(topics, async ({ state, places, ...topic }) => {
+      state.isFound ||= hasRegistry && this.#copied.has(topic.key)
       for (const place of places) {
         const [start = 0, end = 0] = [starts, ends].map((offsets) => offsets.get(partitionName(place)))
         if (state.isFound || start >= end) continue
@@ -172,6 +187,16 @@ export class SchemaUse {
   }
 }
 
+/** Returns none for a damaged batch, which the copy reports. */
+function recordsOf(batch: Buffer): Sampled[] {
+  try {
+    return readRecords(batch, 0, { maxExpandedBytes: decompressedBytesMax })
+  } catch (error) {
+    if (error instanceof Refused) return []
+    throw error
+  }
+}
+
 /** Reads the records of open and aborted transactions too, which come from the same serializers. */
 function readSample(
   cluster: Cluster,
@@ -197,10 +222,7 @@ function readSample(
     if (fetched.outcome !== 'batches') throw nothingFetched(what, fetched)
     try {
       const { batches, nextOffset } = committedBatches(fetched.bytes, place.offset, [])
-      const records = batches.flatMap((one) =>
-        readRecords(one, 0, { maxExpandedBytes: decompressedBytesMax }),
-      )
-      return { records, nextOffset }
+      return { records: batches.flatMap(recordsOf), nextOffset }
     } catch (error) {
       // The copy reports damaged records.
       if (error instanceof Refused) return { records: [], nextOffset: fetched.nextOffset }

@@ -52,10 +52,22 @@ t.test('a single record with a schema is found anywhere in a topic that has a su
   t.match(await migrate(sides), problem)
 })
 
-t.test('a running copy reports the first records with schemas', async (t) => {
+t.test('the run that copies a single record with a schema reports it, also without a registry', async (t) => {
   const sides = await startSides(t)
+  const producer = sides.source.client.producer({ compression: 'gzip' })
+  for (const value of [json, framed, json]) await producer.send({ topic, partition: 0, value: hex(value) })
+  t.match(await migrate(sides), problem)
+})
+
+t.test('a running copy reports records with schemas that follow others', async (t) => {
+  const sides = await startSides(t)
+  await sides.source.client.producer().send({ topic, partition: 0, value: hex(json) })
   const { output } = follow(t, sides)
-  await sides.source.client.producer().send({ topic, value: hex(framed) })
+  await until('the first record is copied', async () => {
+    const [end] = await sides.target.admin.listOffsets([{ topic, partition: 0, at: 'end' }]).catch(() => [])
+    return end?.offset === 1
+  })
+  await sides.source.client.producer().send({ topic, partition: 0, value: hex(framed) })
   await until('the problem is reported', () => output().includes('name schemas'))
   t.match(output(), problem)
 })

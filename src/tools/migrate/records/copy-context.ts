@@ -16,6 +16,8 @@ export interface CopyContext {
   readonly importer: Importer
   /** The offset below which the source's deletions may be copied; null if the target's log start must not move at all. */
   readonly deletableEnd: (partition: TopicPartition) => number | null
+  /** Receives the batches that are about to be copied. Their buffers are reused afterwards. */
+  readonly onBatches: (sourceTopicId: string, topic: string, batches: readonly Buffer[]) => void
   /** These semaphores limit the concurrent calls of `verifyCopy` and `compareContents`, to bound their memory. */
   readonly verifications: Semaphore
   readonly comparisons: Semaphore

@@ -45,6 +45,7 @@ export interface RecordCopierOptions {
   readonly signal?: AbortSignal
   /** By default, all deletions are copied at once. */
   readonly deletableEnd?: CopyContext['deletableEnd']
+  readonly onBatches?: CopyContext['onBatches']
 }
 
 /**
@@ -71,6 +72,7 @@ export class RecordCopier {
     follow = false,
     signal,
     deletableEnd = () => Infinity,
+    onBatches = () => {},
   }: RecordCopierOptions) {
     const [from, to] = [untilAborted(source, signal), untilAborted(target, signal)]
     this.#follow = follow
@@ -82,6 +84,7 @@ export class RecordCopier {
       fetcher: new Fetcher(from, 'read_committed', heldBytesMax),
       importer: new Importer(to),
       deletableEnd,
+      onBatches,
       verifications: new Semaphore(verificationsMax),
       comparisons: new Semaphore(comparisonsMax),
     }
