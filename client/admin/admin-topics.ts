@@ -1,6 +1,7 @@
 /** Topics, their partitions and their records. */
 
 import { refusalOfLimits } from '../../src/base/cleanup-policy.ts'
+import { errorCode } from '../../src/base/error-codes.ts'
 import { CreatePartitions } from '../../src/protocol/apis/create-partitions.ts'
 import { CreateTopics } from '../../src/protocol/apis/create-topics.ts'
 import { DeleteRecords } from '../../src/protocol/apis/delete-records.ts'
@@ -79,8 +80,11 @@ export async function createTopics(
   const created = new Map<string, CreatedTopic>()
   const existing = new Set<string>()
   const seen = new Set(topics.map(({ name }) => name).filter((name) => cluster.metadata.hasSeen(name)))
-  const isCreated = ({ code }: KafkaError, { name }: NewTopic): boolean =>
-    code === 'TOPIC_ALREADY_EXISTS' && !seen.has(name)
+  const isCreated = async ({ code }: KafkaError, topic: NewTopic): Promise<boolean> =>
+    code === 'TOPIC_ALREADY_EXISTS' &&
+    options.validateOnly !== true &&
+    !seen.has(topic.name) &&
+    (await existsAsRequested(cluster, topic))
   const create = async (left: readonly NewTopic[]): Promise<ItemResult<NewTopic>[]> => {
     const defaults = await defaultsFor(cluster, left)
     const response = await cluster.request('controller', CreateTopics, (version) => ({
@@ -129,6 +133,11 @@ async function defaultsFor(cluster: Cluster, topics: readonly NewTopic[]) {
   )
   if (!isNeeded || (await cluster.supports('controller', CreateTopics, defaultsSince)))
     return { partitions: -1, replicationFactor: -1 }
+  return await describeDefaults(cluster)
+}
+
+/** Returns -1 for what the broker does not report to this user. */
+async function describeDefaults(cluster: Cluster) {
   const names = ['num.partitions', 'default.replication.factor']
   const broker = { type: 'broker', name: `${cluster.metadata.controllerId}` } as const
   const configs = await describeConfigs(cluster, broker, names).catch((cause: unknown) => {
@@ -139,6 +148,28 @@ async function defaultsFor(cluster: Cluster, topics: readonly NewTopic[]) {
     Number(configs.find(({ name }) => name === wanted)?.value ?? -1),
   )
   return { partitions, replicationFactor }
+}
+
+/**
+ * Whether a topic is what the request would have created. A request has no id, so nothing else tells its own earlier
+ * attempt from the creation by someone else. It is false for a user who may not look.
+ */
+async function existsAsRequested(cluster: Cluster, topic: NewTopic): Promise<boolean> {
+  const { name, configs = {} } = topic
+  const entries = await describeConfigs(cluster, { type: 'topic', name }, null).catch((cause: unknown) => {
+    if (asKafkaError(cause).retriable) throw cause
+    return null
+  })
+  const partitions = (await cluster.metadata.fetch([name], false)).topics.get(name)?.partitions
+  if (entries === null || partitions === undefined) return false
+  const defaults = await describeDefaults(cluster)
+  return (
+    partitions.length === (topic.partitions ?? defaults.partitions) &&
+    partitions[0]?.replicas.length === (topic.replicationFactor ?? defaults.replicationFactor) &&
+    entries.every(({ name, value, source }) =>
+      name in configs ? value === configs[name] : source !== 'topic',
+    )
+  )
 }
 
 /** Adds the topics that existed already, or whose response was lost. */
@@ -190,20 +221,30 @@ export async function awaitLeaders(cluster: Cluster, names: readonly string[]): 
 
 export async function deleteTopics(cluster: Cluster, names: readonly string[]): Promise<void> {
   const timeoutMs = cluster.settings.requestTimeoutMs
-  const isDeleted = ({ code }: KafkaError): boolean => code === 'UNKNOWN_TOPIC_OR_PARTITION'
+  let found: ReadonlyMap<string, TopicMetadata> | undefined
+  const isDeleted = ({ code }: KafkaError, name: string): boolean =>
+    code === 'UNKNOWN_TOPIC_OR_PARTITION' && found?.has(name) === true
   const remove = async (left: readonly string[]): Promise<ItemResult<string>[]> => {
+    // A retry names the id, so that it spares a topic that has been created since the first attempt took effect.
+    const known = found
+    found ??= (await cluster.metadata.fetch(left, false)).topics
+    const idOf = (name: string): string => known?.get(name)?.topicId ?? zeroUuid
+    const topics = left.map((name) => ({ name: idOf(name) === zeroUuid ? name : null, topicId: idOf(name) }))
     const response = await cluster.request('controller', DeleteTopics, (version) =>
-      version >= 6
-        ? { topics: left.map((name) => ({ name, topicId: zeroUuid })), timeoutMs }
-        : { topicNames: left, timeoutMs },
+      version >= 6 ? { topics, timeoutMs } : { topicNames: left, timeoutMs },
     )
-    return left.map((name) =>
-      itemResult(
+    return left.map((name) => {
+      const id = idOf(name)
+      const row = response.responses.find(
+        (one) => one.name === name || (id !== zeroUuid && one.topicId === id),
+      )
+      const isGone = row?.errorCode === errorCode('UNKNOWN_TOPIC_ID')
+      return itemResult(
         name,
-        response.responses.find((row) => row.name === name),
+        isGone ? { errorCode: errorCode('UNKNOWN_TOPIC_OR_PARTITION') } : row,
         `topic ${name}`,
-      ),
-    )
+      )
+    })
   }
   await retryFailedItems(cluster, 'deletion of topics', names, remove, isDeleted)
   cluster.metadata.invalidate()

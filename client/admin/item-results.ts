@@ -34,6 +34,12 @@ const finalCodes = new Set<string>([
   'ELECTION_NOT_NEEDED',
 ])
 
+/** Whether the request may have taken effect in spite of the error. */
+const leavesDoubt = (error: KafkaError): boolean =>
+  error instanceof ConnectionLost ||
+  error.code === 'REQUEST_TIMED_OUT' ||
+  error.code === 'KAFKA_STORAGE_ERROR'
+
 /**
  * Brokers refuse requests that name an item twice. Returns each item once.
  * @throws InvalidArgument when two items ask for different things of one topic, partition or group
@@ -58,7 +64,7 @@ function nameOf(item: unknown): string {
 
 /**
  * Runs `attempt` for all items, each once, then again for those with a retriable error.
- * @param isDone whether the error says that an earlier attempt, whose response was lost, was carried out
+ * @param isDone whether the error says that an earlier attempt, whose outcome is unknown, was carried out
  * @throws KafkaError the error of the failed item; PartialFailure when there are several
  */
 export async function retryFailedItems<Item>(
@@ -66,22 +72,24 @@ export async function retryFailedItems<Item>(
   what: string,
   items: readonly Item[],
   attempt: (items: readonly Item[]) => Promise<readonly ItemResult<Item>[]>,
-  isDone: (error: KafkaError, item: Item) => boolean = () => false,
+  isDone: (error: KafkaError, item: Item) => boolean | Promise<boolean> = () => false,
 ): Promise<void> {
   checkList(what, items)
   let left = distinctItems(items)
   const failures: KafkaError[] = []
-  let isResponseLost = false
+  const inDoubt = new Set<Item>()
   await cluster.retryUntilTopicExists(what, async () => {
     if (left.length === 0) return
     const results = await attempt(left).catch((cause: unknown) => {
       const error = asKafkaError(cause)
-      isResponseLost ||= error instanceof ConnectionLost || error.code === 'REQUEST_TIMED_OUT'
+      if (leavesDoubt(error)) for (const item of left) inDoubt.add(item)
       throw error
     })
-    const failed = results.filter(
-      ({ item, error }) => error !== null && !(isResponseLost && isDone(error, item)),
-    ) as { item: Item; error: KafkaError }[]
+    // If `isDone` throws, the next attempt repeats the items that have just succeeded.
+    for (const { item, error } of results) if (error === null || leavesDoubt(error)) inDoubt.add(item)
+    const failed: { item: Item; error: KafkaError }[] = []
+    for (const { item, error } of results)
+      if (error !== null && !(inDoubt.has(item) && (await isDone(error, item)))) failed.push({ item, error })
     const retriable = failed.filter(({ error }) => error.retriable && !finalCodes.has(error.code))
     for (const { item, error } of failed) {
       if (!retriable.some((other) => other.item === item)) failures.push(error)

@@ -44,6 +44,14 @@ const notRepeatable: readonly ForwardedCommand['type'][] = [
   'retireBroker',
 ]
 
+/** These errors guarantee that an attempt was not executed. */
+const notExecuted: readonly Refused['code'][] = [
+  'NOT_CONTROLLER',
+  'BROKER_NOT_AVAILABLE',
+  'COORDINATOR_LOAD_IN_PROGRESS',
+  'THROTTLING_QUOTA_EXCEEDED',
+]
+
 /** Commands with which a broker describes itself, so that no client's permissions are involved. */
 const selfReports: readonly ForwardedCommand['type'][] = ['registerBroker', 'degradeBroker']
 
@@ -68,15 +76,21 @@ export class Commands {
     const { clock, clusterLog, peers } = this.#options
     if (!selfReports.includes(command.type)) this.#checkImageIsCurrent()
     const endMs = clock.monotonic() + timeoutMs
-    return await this.#scope.retryOnError(
+    let timedOut: Refused | undefined
+    const attempts = this.#scope.retryOnError(
       retryMs,
       // Each attempt has its own timeout, because a response may be lost with its connection.
       () => this.#attempt<T>(command, Math.min(commandCall.timeoutMs, endMs - clock.monotonic())),
       (error) => {
+        if (error instanceof Refused && error.code === 'REQUEST_TIMED_OUT') timedOut = error
         const isHopeless = peers.isAlone || clusterLog.replica.fault !== null || clock.monotonic() >= endMs
         return error instanceof Refused && !isHopeless && mayRepeat(command.type, error)
       },
     )
+    return await attempts.catch((error: unknown) => {
+      // That the last attempt was not executed says nothing about an earlier one.
+      throw error instanceof Refused && notExecuted.includes(error.code) ? (timedOut ?? error) : error
+    })
   }
 
   /** Asks the leader of the cluster's quorum for its state. @throws Refused NOT_CONTROLLER while there is none */
@@ -168,16 +182,5 @@ export class Commands {
 }
 
 function mayRepeat(type: ForwardedCommand['type'], { code }: Refused): boolean {
-  switch (code) {
-    // These errors guarantee that the command was not executed.
-    case 'NOT_CONTROLLER':
-    case 'BROKER_NOT_AVAILABLE':
-    case 'COORDINATOR_LOAD_IN_PROGRESS':
-    case 'THROTTLING_QUOTA_EXCEEDED':
-      return true
-    case 'REQUEST_TIMED_OUT':
-      return !notRepeatable.includes(type)
-    default:
-      return false
-  }
+  return notExecuted.includes(code) || (code === 'REQUEST_TIMED_OUT' && !notRepeatable.includes(type))
 }

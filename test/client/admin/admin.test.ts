@@ -6,6 +6,7 @@ import { ConsumerGroupDescribe } from '../../../src/protocol/apis/consumer-group
 import { CreatePartitions } from '../../../src/protocol/apis/create-partitions.ts'
 import { CreateTopics } from '../../../src/protocol/apis/create-topics.ts'
 import { DeleteTopics } from '../../../src/protocol/apis/delete-topics.ts'
+import { DescribeConfigs } from '../../../src/protocol/apis/describe-configs.ts'
 import { DescribeGroups } from '../../../src/protocol/apis/describe-groups.ts'
 import { FindCoordinator } from '../../../src/protocol/apis/find-coordinator.ts'
 import { Metadata } from '../../../src/protocol/apis/metadata.ts'
@@ -62,13 +63,17 @@ t.test('a topic whose creation or deletion was carried out, but not answered', a
   second.on(CreateTopics, ({ topics }) => ({
     topics: topics.map(({ name }) => ({ name, ...errorOf('TOPIC_ALREADY_EXISTS') })),
   }))
-  t.match(await admin.createTopics([{ name: 'orders' }]), [{ name: 'orders', partitions: 3 }])
-  await t.rejects(admin.createTopics([{ name: 'orders' }]), { code: 'TOPIC_ALREADY_EXISTS' })
+  second.on(DescribeConfigs, ({ resources }) => ({
+    results: resources.map((resource) => ({ ...resource, ...errorOf('NONE'), configs: [] })),
+  }))
+  const orders = { name: 'orders', partitions: 3, replicationFactor: 1 }
+  t.match(await admin.createTopics([orders]), [orders])
+  await t.rejects(admin.createTopics([orders]), { code: 'TOPIC_ALREADY_EXISTS' })
   let calls = 0
   second.on(DeleteTopics, ({ topics }) =>
     ++calls === 1
       ? hangUp
-      : { responses: topics.map(({ name }) => ({ name, ...errorOf('UNKNOWN_TOPIC_OR_PARTITION') })) },
+      : { responses: topics.map((topic) => ({ ...topic, ...errorOf('UNKNOWN_TOPIC_OR_PARTITION') })) },
   )
   await admin.deleteTopics(['orders'])
   await t.rejects(admin.deleteTopics(['orders']), { code: 'UNKNOWN_TOPIC_OR_PARTITION' })

@@ -58,18 +58,23 @@ export function runTopicCreate(name: string, flags: CreateFlags): Promise<void> 
 /** The time in which the other brokers of a cluster that is just starting should have joined. */
 const joinMs = 8_000
 
-/** Creates a topic. While there are fewer brokers than controllers, it waits for enough of them to join. */
+/**
+ * Creates a topic. While there are fewer brokers than controllers, it waits for enough of them to join. It only validates
+ * meanwhile, because a second creation would not recognize the topic of a first one whose outcome was unknown.
+ */
 async function createTopic(admin: Admin, topic: NewTopic): Promise<CreatedTopic[]> {
   const deadline = performance.now() + joinMs
   for (;;) {
     try {
-      return await admin.createTopics([topic])
+      await admin.createTopics([topic], { validateOnly: true })
+      break
     } catch (error) {
       const isShort = error instanceof KafkaError && error.code === 'INVALID_REPLICATION_FACTOR'
       if (!isShort || performance.now() > deadline || !(await isStarting(admin))) throw error
       await setTimeout(200)
     }
   }
+  return await admin.createTopics([topic])
 }
 
 async function isStarting(admin: Admin): Promise<boolean> {

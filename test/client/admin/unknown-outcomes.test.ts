@@ -1,0 +1,83 @@
+/** Creations and deletions that are retried although an earlier attempt may have taken effect. */
+import t, { type Test } from 'tap'
+import type { NewTopic } from '../../../client/client.ts'
+import { clientFor, clusterFor } from '../../testkit/embedded/fixture.ts'
+
+async function start(t: Test) {
+  const cluster = await clusterFor(t)
+  const admin = clientFor(t, cluster, { clientId: 'retrier' }).admin()
+  return { faults: cluster.faults, admin, other: clientFor(t, cluster).admin() }
+}
+
+const creation = { api: 'CreateTopics', clientId: 'retrier', times: 1 } as const
+const deletion = { api: 'DeleteTopics', clientId: 'retrier', times: 1 } as const
+
+t.test('a creation whose response is lost succeeds', async (t) => {
+  const { faults, admin } = await start(t)
+  const topics: NewTopic[] = [
+    { name: 'plain' },
+    { name: 'sized', partitions: 3, replicationFactor: 1, configs: { 'retention.ms': '1h' } },
+    { name: 'events', configs: { 'cleanup.policy': 'snapshot' } },
+  ]
+  const fault = faults.dropResponses(creation)
+  t.match(
+    await admin.createTopics(topics),
+    topics.map(({ name }) => ({ name })),
+  )
+  t.equal(fault.fired, 1)
+})
+
+t.test('a retry does not take a topic with other settings for its own', async (t) => {
+  const { faults, admin, other } = await start(t)
+  const hour = { configs: { 'retention.ms': '1h' } }
+  const pairs: Omit<NewTopic, 'name'>[][] = [
+    [{ partitions: 7 }, { partitions: 2 }],
+    [{ partitions: 7 }, {}],
+    [{}, { replicationFactor: 3 }],
+    [hour, {}],
+    [{}, hour],
+  ]
+  for (const [index, [existing, requested]] of pairs.entries()) {
+    const name = `topic-${index}`
+    await other.createTopics([{ name, ...existing }])
+    faults.disconnect(creation)
+    await t.rejects(admin.createTopics([{ name, ...requested }]), { code: 'TOPIC_ALREADY_EXISTS' }, name)
+  }
+})
+
+t.test('a validation has created nothing', async (t) => {
+  const { faults, admin, other } = await start(t)
+  await other.createTopics([{ name: 'orders' }])
+  faults.disconnect(creation)
+  await t.rejects(admin.createTopics([{ name: 'orders' }], { validateOnly: true }), {
+    code: 'TOPIC_ALREADY_EXISTS',
+  })
+})
+
+t.test('the retry of a deletion spares a topic that has been created since', async (t) => {
+  const { faults, admin, other } = await start(t)
+  await other.createTopics([{ name: 'orders' }])
+  const dropped = faults.dropResponses(deletion)
+  const deleting = admin.deleteTopics(['orders'])
+  await dropped.whenFired()
+  const held = faults.delayRequests({ api: 'DeleteTopics', ms: Infinity })
+  await other.createTopics([{ name: 'orders' }])
+  await held.whenFired()
+  held.undo()
+  await deleting
+  t.match(await other.listTopics(), [{ name: 'orders' }])
+})
+
+t.test(
+  'the retry of a deletion deletes a topic that is left, and reports one that never existed',
+  async (t) => {
+    const { faults, admin, other } = await start(t)
+    await other.createTopics([{ name: 'orders' }])
+    faults.disconnect(deletion)
+    await t.rejects(admin.deleteTopics(['orders', 'typo']), {
+      code: 'UNKNOWN_TOPIC_OR_PARTITION',
+      message: /typo/,
+    })
+    t.strictSame(await other.listTopics(), [])
+  },
+)
