@@ -33,6 +33,9 @@ const tailOffsets = 8
 const longBytes = 8
 /** Registries count from 1, or from 100,001. */
 const plausibleIdMax = 2 ** 24
+/** With this much evidence, the further batches of a topic need not be decompressed. */
+const conclusiveWeight = 4
+const parts = ['key', 'value'] as const
 
 const lacksSchemas =
   'its records name schemas, which are not copied. Pass --source-registry and --registry, or leave the schemas out with --no-schemas'
@@ -42,19 +45,41 @@ const lacksSchemas =
  * must begin like that, and not all of them may have the size of a 64-bit integer.
  */
 export function namesSchemas(records: readonly Sampled[], hasRegistry: boolean): boolean {
-  return (['key', 'value'] as const).some((part) => {
-    const framings = records.flatMap(({ [part]: bytes, headers }) =>
-      bytes ? [framingOf(part, bytes, headers)] : [],
-    )
-    if (framings.some((one) => one !== null && one.addedBytes > 0)) return true
-    const ids = framings.map((one) => Number(one?.schema ?? 0))
-    if (hasRegistry) return ids.some((id) => id > 0)
-    return (
-      ids.every((id) => id > 0 && id < plausibleIdMax) &&
-      framings.some((one) => one?.framed.length !== longBytes)
-    )
+  return parts.some((part) => {
+    const framings = framingsOf(records, part)
+    return hasRegistry ? framings.some((one) => isInHeader(one) || idOf(one) > 0) : evidenceOf(framings) > 0
   })
 }
+
+type Framings = readonly ReturnType<typeof framingOf>[]
+
+const isInHeader = (one: Framings[number]): boolean => one !== null && one.addedBytes > 0
+const idOf = (one: Framings[number]): number => Number(one?.schema ?? 0)
+
+function framingsOf(records: readonly Sampled[], part: (typeof parts)[number]): Framings {
+  return records.flatMap(({ [part]: bytes, headers }) => (bytes ? [framingOf(part, bytes, headers)] : []))
+}
+
+/**
+ * Positive if these keys or values name schemas. Negative if one has an id that no registry gives: random bytes, such as
+ * hashes and UUIDs, have 255 of those for each plausible one.
+ */
+function evidenceOf(framings: Framings): number {
+  if (framings.some(isInHeader)) return Infinity
+  const ids = framings.map(idOf)
+  if (ids.some((id) => id < 0 || id >= plausibleIdMax)) return -1
+  return ids.every((id) => id > 0) && framings.some((one) => one?.framed.length !== longBytes) ? 1 : 0
+}
+
+interface CopiedTopic {
+  /** Whether any record names a schema, given that the source has a registry. */
+  hasIds: boolean
+  /** The sums of `evidenceOf` over the batches. */
+  key: number
+  value: number
+}
+
+const weightOf = (copied: CopiedTopic | undefined): number => Math.max(copied?.key ?? 0, copied?.value ?? 0)
 
 interface SampledTopic {
   isFound: boolean
@@ -71,8 +96,8 @@ export class SchemaUse {
   /** By name and id. */
   #topics = new Map<string, SampledTopic>()
 
-  /** By name and id: whether the copied records name schemas even without a sign of a registry. */
-  readonly #copied = new Map<string, boolean>()
+  /** By name and id. */
+  readonly #copied = new Map<string, CopiedTopic>()
 
   constructor(source: Side) {
     this.#source = source
@@ -81,10 +106,13 @@ export class SchemaUse {
   /** Takes the batches that are copied. Each is judged on its own, because it comes from one producer. */
   inspect(topicId: string, topic: string, batches: readonly Buffer[]): void {
     const key = `${topic} ${topicId}`
+    const copied = this.#copied.get(key) ?? { hasIds: false, key: 0, value: 0 }
+    this.#copied.set(key, copied)
     for (const batch of batches) {
-      if (this.#copied.get(key) === true) return
+      if (weightOf(copied) >= conclusiveWeight) return
       const records = recordsOf(batch)
-      if (namesSchemas(records, true)) this.#copied.set(key, namesSchemas(records, false))
+      copied.hasIds ||= namesSchemas(records, true)
+      for (const part of parts) copied[part] += evidenceOf(framingsOf(records, part))
     }
   }
 
@@ -93,7 +121,7 @@ export class SchemaUse {
     const topics = pairs.map((pair) => {
       const key = `${pair.name} ${pair.source.topicId}`
       const state = this.#topics.get(key) ?? { isFound: false, sampled: new Set() }
-      state.isFound ||= this.#copied.get(key) === true
+      state.isFound ||= weightOf(this.#copied.get(key)) > 0
       const places = pair.source.partitions
         .filter(({ index }) => !state.isFound && !state.sampled.has(index))
         .map(({ index }) => ({ topic: pair.name, topicId: pair.source.topicId, partition: index }))
@@ -102,13 +130,14 @@ export class SchemaUse {
     this.#topics = new Map(topics.map(({ key, state }) => [key, state]))
     const all = topics.flatMap(({ places }) => places)
     const [starts, ends] = [await this.#offsetsAt(all, 'beginning'), await this.#offsetsAt(all, 'end')]
-    const registry = all.length > 0 || this.#copied.size > 0 ? await this.#findRegistry() : null
+    const hasIds = ({ key }: { key: string }) => this.#copied.get(key)?.hasIds === true
+    const registry = all.length > 0 || topics.some(hasIds) ? await this.#findRegistry() : null
     const hasRegistry = registry !== null
     const hasRecords = [...ends].some(([name, end]) => end > (starts.get(name) ?? 0))
     const registered =
       registry?.topicId && hasRecords ? await this.#topicsWithSubjects(registry.topicId) : null
     return await forEachResource(topics, async ({ state, places, ...topic }) => {
-      state.isFound ||= hasRegistry && this.#copied.has(topic.key)
+      state.isFound ||= hasRegistry && hasIds(topic)
       for (const place of places) {
         const [start = 0, end = 0] = [starts, ends].map((offsets) => offsets.get(partitionName(place)))
         if (state.isFound || start >= end) continue

@@ -59,6 +59,20 @@ t.test('the run that copies a single record with a schema reports it, also witho
   t.match(await migrate(sides), problem)
 })
 
+t.test(
+  'a random key that begins like a schema id is no problem, but hides no schema of a value',
+  async (t) => {
+    const sides = await startSides(t)
+    const producer = sides.source.client.producer()
+    const send = (prefix: string, value = json) =>
+      producer.send({ topic, partition: 0, key: hex(prefix.padEnd(32, '5c')), value: hex(value) })
+    for (const prefix of ['0000', '9e', '0041', '00f3']) await send(prefix)
+    t.notMatch(await migrate(sides), 'problem')
+    await send('0041', framed)
+    t.match(await migrate(sides), problem)
+  },
+)
+
 t.test('a running copy reports records with schemas that follow others', async (t) => {
   const sides = await startSides(t)
   await sides.source.client.producer().send({ topic, partition: 0, value: hex(json) })
