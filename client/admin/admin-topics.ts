@@ -163,13 +163,26 @@ async function existsAsRequested(cluster: Cluster, topic: NewTopic): Promise<boo
   const partitions = (await cluster.metadata.fetch([name], false)).topics.get(name)?.partitions
   if (entries === null || partitions === undefined) return false
   const defaults = await describeDefaults(cluster)
+  const countOf = (what: keyof typeof defaults) => ((topic[what] ?? -1) === -1 ? defaults[what] : topic[what])
   return (
-    partitions.length === (topic.partitions ?? defaults.partitions) &&
-    partitions[0]?.replicas.length === (topic.replicationFactor ?? defaults.replicationFactor) &&
+    partitions.length === countOf('partitions') &&
+    partitions[0]?.replicas.length === countOf('replicationFactor') &&
     entries.every(({ name, value, source }) =>
-      name in configs ? value === configs[name] : source !== 'topic',
+      name in configs ? isSameValue(value ?? '', configs[name] ?? '') : source !== 'topic',
     )
   )
+}
+
+/** Brokers describe a config in their own spelling of its number, boolean or list. */
+function isSameValue(described: string, requested: string): boolean {
+  const plain = (text: string): string => {
+    const trimmed = text.trim()
+    if (/^(true|false)$/i.test(trimmed)) return trimmed.toLowerCase()
+    return trimmed !== '' && Number.isFinite(Number(trimmed))
+      ? `${Number(trimmed)}`
+      : trimmed.replace(/\s*,\s*/g, ',')
+  }
+  return plain(described) === plain(requested)
 }
 
 /** Adds the topics that existed already, or whose response was lost. */

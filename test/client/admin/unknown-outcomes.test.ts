@@ -18,6 +18,10 @@ t.test('a creation whose response is lost succeeds', async (t) => {
     { name: 'plain' },
     { name: 'sized', partitions: 3, replicationFactor: 1, configs: { 'retention.ms': '1h' } },
     { name: 'events', configs: { 'cleanup.policy': 'snapshot' } },
+    { name: 'defaults', partitions: -1, replicationFactor: -1 },
+    { name: 'list', configs: { 'cleanup.policy': 'compact, delete' } },
+    { name: 'ratio', configs: { 'min.cleanable.dirty.ratio': '0.50' } },
+    { name: 'flag', configs: { 'unclean.leader.election.enable': 'False' } },
   ]
   const fault = faults.dropResponses(creation)
   t.match(
