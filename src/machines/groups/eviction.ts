@@ -1,7 +1,8 @@
 /**
  * Frees the memory of idle groups when their coordinator needs it, unless `offsets.retention.minutes` is set. Groups with
  * nothing unread go first, and the longest idle first within both classes. A group with members loses only the offsets
- * of topics to which it no longer subscribes.
+ * of topics to which it no longer subscribes. A group whose topics were all deleted has no offsets to lose, so it need not
+ * have been idle for long if new groups would soon be rejected.
  *
  * Only the leaders of partitions know what is unread, so the broker first asks for the topics of idle groups, and then
  * sends their ranges with the command that evicts.
@@ -21,7 +22,7 @@ const idleMinMs = 7 * 86_400_000
 /** Eviction starts and ends at these fractions of the limits, which are below the 0.8 of the alert on memory. */
 const startRatio = 0.75
 const endRatio = 0.7
-/** A group whose leaders have not reported may have unread records, so eviction waits for them up to this fraction. */
+/** Up to this fraction, eviction spares the recent groups, and those whose leaders have not reported what is unread. */
 const urgentRatio = 0.9
 
 /** The most groups in one decision, whose changes have to fit into a batch. */
@@ -36,8 +37,8 @@ interface IdleGroup {
   readonly activeMs: number
 }
 
-/** In the order of eviction. */
-const backlogs = ['none', 'unknown', 'unread'] as const
+/** In the order of eviction. A 'recent' group has no offsets left, but may be about to read a re-created topic. */
+const backlogs = ['none', 'unknown', 'unread', 'recent'] as const
 type Backlog = (typeof backlogs)[number]
 
 /** Returns the topics of the groups that may be evicted; null if there is no such group, or the coordinator has room. */
@@ -58,7 +59,8 @@ export function evict(context: Context, { ranges }: EvictCommand): GroupDecision
   let bytes = measureOffsets(state)
   let groups = state.groups.size
   for (const { groupId, record, topics, backlog } of ranked.slice(0, groupsPerStep)) {
-    if (fillRatio(context, bytes, groups) <= (backlog === 'unknown' ? urgentRatio : endRatio)) break
+    const isSpared = backlog === 'unknown' || backlog === 'recent'
+    if (fillRatio(context, bytes, groups) <= (isSpared ? urgentRatio : endRatio)) break
     const offsets = [...record.offsets].filter(([name]) => topics.includes(name))
     const partitions = offsets.map(([name, all]) => ({ name, partitions: [...all.keys()] }))
     const change = deletionOf(state, groupId, partitions)
@@ -93,7 +95,7 @@ function idleGroups({ state, now, settings, cluster }: Context): IdleGroup[] {
       for (const { committedMs } of partitions.values()) activeMs = Math.max(activeMs, committedMs)
     }
     const isOnlyMarked = group.phase === 'Empty' && record.offsets.size === 0 && record.forgottenCommitMs >= 0
-    if ((topics.length > 0 || isOnlyMarked) && now.wallMs - activeMs >= idleMinMs)
+    if (isOnlyMarked || (topics.length > 0 && now.wallMs - activeMs >= idleMinMs))
       idle.push({ groupId, record, topics: topics.map(([name]) => name), activeMs })
   }
   return idle
@@ -101,10 +103,11 @@ function idleGroups({ state, now, settings, cluster }: Context): IdleGroup[] {
 
 /** A partition without a committed offset, such as one that was added during the pause, is unread from its start. */
 function backlogOf(
-  { cluster }: Context,
-  { record, topics }: IdleGroup,
+  { cluster, now }: Context,
+  { record, topics, activeMs }: IdleGroup,
   ranges: EvictCommand['ranges'],
 ): Backlog {
+  if (now.wallMs - activeMs < idleMinMs) return 'recent'
   let backlog: Backlog = 'none'
   for (const name of topics) {
     for (const index of cluster.topics.byName(name)?.placements.keys() ?? []) {

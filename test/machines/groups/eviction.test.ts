@@ -171,11 +171,11 @@ t.test('a group whose topic was deleted stays as long as its offsets would have'
     t.strictSame([...fixture.harness.state.groups.keys()], ['g'])
     return fixture
   }
-  const crowded = forgotten({ groupsMax: 4 })
-  for (const groupId of ['a', 'b', 'c']) crowded.commit(groupId)
+  const crowded = forgotten({ groupsMax: 6 })
+  for (const groupId of ['a', 'b', 'c', 'd']) crowded.commit(groupId)
   t.strictSame(crowded.evict(), [])
   crowded.harness.advance(8 * day)
-  t.strictSame(crowded.evict(), ['g', 'a'])
+  t.strictSame(crowded.evict(), ['g'])
 
   const expiring = forgotten({ offsetsRetentionMs: 3 * day })
   expiring.harness.advance(5 * day)
@@ -188,4 +188,15 @@ t.test('a group whose topic was deleted stays as long as its offsets would have'
   t.ok(isMarked())
   commit('g')
   t.notOk(isMarked())
+})
+
+t.test('recent groups whose topics were deleted give way before new groups would be rejected', async (t) => {
+  const { harness, commit, evict } = coordinator({ groupsMax: 20 })
+  for (let n = 0; n < 20; n++) {
+    commit(`run-${n}`)
+    harness.ask({ type: 'forgetTopics', topics: [{ name: 't', topicId }] })
+    harness.advance(1000)
+    if (n < 18) t.strictSame(evict(), [])
+  }
+  t.strictSame(evict(), ['run-0', 'run-1'])
 })
