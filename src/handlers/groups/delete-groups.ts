@@ -2,13 +2,13 @@
 
 import { DeleteGroups } from '../../protocol/apis/delete-groups.ts'
 import { handler, type RequestContext } from '../handler.ts'
-import { noError } from '../request-parts.ts'
+import { mapBounded, noError } from '../request-parts.ts'
 import { refuseIfQueue } from '../share/queue-progress.ts'
 import { deleteGroupsAccess } from './access.ts'
 import { coordinatorErrorFields } from './group-coordinator.ts'
 
 export const deleteGroupsHandler = handler(DeleteGroups, deleteGroupsAccess, async (request, context) => {
-  return { results: await Promise.all(request.groupsNames.map((groupId) => deleteGroup(groupId, context))) }
+  return { results: await mapBounded(request.groupsNames, (groupId) => deleteGroup(groupId, context)) }
 })
 
 async function deleteGroup(groupId: string, { broker }: RequestContext) {

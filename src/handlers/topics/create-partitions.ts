@@ -4,7 +4,7 @@ import { CreatePartitions } from '../../protocol/apis/create-partitions.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { rejectSince } from '../request-context.ts'
-import { catchRefused, distinct, noError, refuseRepeated } from '../request-parts.ts'
+import { catchRefused, distinct, mapBounded, noError, refuseRepeated } from '../request-parts.ts'
 import { createPartitionsAccess } from './access.ts'
 
 type RequestedTopic = RequestOf<typeof CreatePartitions>['topics'][number]
@@ -14,7 +14,8 @@ export const createPartitionsHandler = handler(
   CreatePartitions,
   createPartitionsAccess,
   async (request, context) => {
-    const results = distinct(request.topics, ({ name }) => name).map(({ part: topic, isRepeated }) =>
+    const topics = distinct(request.topics, ({ name }) => name)
+    const results = await mapBounded(topics, ({ part: topic, isRepeated }) =>
       catchRefused(
         () => {
           refuseRepeated(isRepeated, `topic '${topic.name}'`)
@@ -23,7 +24,7 @@ export const createPartitionsHandler = handler(
         (error): TopicResult => ({ name: topic.name, ...error }),
       ),
     )
-    return { results: await Promise.all(results) }
+    return { results }
   },
 )
 
