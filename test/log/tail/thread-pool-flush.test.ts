@@ -70,8 +70,8 @@ const values = async (log: Log): Promise<string[]> => (await readAll(log)).map((
 t.test(
   'a write in flight is read from memory but not counted, and batches appended meanwhile follow in one write',
   async (t) => {
-    const { bench, log, operations, said, step, land } = await opened()
-    append(log, { count: 3 })
+    const { bench, log, operations, said, step, land } = await opened({ partialBytes: () => 512 })
+    append(log, { count: 3, size: 160 })
     log.stage()
     for (let i = 0; i < 3; i++) {
       append(log, { count: 2 })
