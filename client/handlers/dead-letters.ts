@@ -78,13 +78,15 @@ export class DeadLetters {
     const { scope, settings, delays } = this.#cluster
     const what = `consumer: offset ${offset} of ${partitionName(record)}`
     let hasDetails = true
-    let isSent = false
+    let isUnprotected = false
     while (!scope.isCancelled && isWanted()) {
       try {
         const send = () => this.#producer.send(this.#copyOf(delivery, failure, hasDetails))
+        // An earlier copy may expire while its topic is unprotected, so the record is copied again once that has ended.
+        if (isUnprotected) await this.#prepareAgain()
         // The copy stays in the trace of its original.
-        if (!isSent) await (this.#cluster.telemetry.instruments?.detached(send) ?? send())
-        isSent = true
+        await (this.#cluster.telemetry.instruments?.detached(send) ?? send())
+        isUnprotected = true
         await this.#prepareAgain()
         return true
       } catch (thrown) {
@@ -109,8 +111,13 @@ export class DeadLetters {
 
   /** A topic that was deleted and created again, as a send does by itself, has lost its configs. */
   async #prepareAgain(): Promise<void> {
-    if (this.#cluster.metadata.lastKnownTopic(this.#topic)?.topicId === this.#preparedId) return
-    this.#preparing ??= prepareDeadLetterTopic(this.#cluster, this.#topic).finally(() => {
+    const cluster = this.#cluster
+    // A send that names its topic succeeds in the new one too, so the cached id proves nothing.
+    const { topics } = await cluster.retry(`topic ${this.#topic}`, () =>
+      cluster.metadata.refresh([this.#topic]),
+    )
+    if (topics.get(this.#topic)?.topicId === this.#preparedId) return
+    this.#preparing ??= prepareDeadLetterTopic(cluster, this.#topic).finally(() => {
       this.#preparing = null
     })
     this.#preparedId = await this.#preparing

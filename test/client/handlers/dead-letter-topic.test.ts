@@ -65,7 +65,8 @@ for (const featureLevelMax of [9, 10]) {
       const { client, cluster } = queue
       await cluster.createTopic('dead', 1)
       void client.consumer({ topics: ['jobs'], groupId: 'g', deadLetter: { topic: 'dead' } }).run(reject)
-      for (const topic of ['existing', 're-created']) {
+      for (const topic of ['existing', 'created by the send', 'created by its owner']) {
+        if (topic === 'created by its owner') await cluster.createTopic('dead', 1)
         await queue.send(1)
         await cluster.pass(30_000)
         t.strictSame(
@@ -73,7 +74,8 @@ for (const featureLevelMax of [9, 10]) {
           [0, 1],
           topic,
         )
-        await client.admin().deleteTopics(['dead'])
+        // The consumer's own client would know of its deletion.
+        await cluster.withClient((owner) => owner.admin().deleteTopics(['dead']))
       }
     }),
   )
