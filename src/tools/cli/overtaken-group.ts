@@ -57,7 +57,7 @@ export function lagWarnings(offsets: readonly PlacedOffset[], isShare: boolean):
       ...warn(
         waitingIn,
         (where, total) =>
-          `the group has no committed offset in ${where}, so its lag leaves out ${count(total, 'record')} there`,
+          `the group has no committed offset in ${where}, so the rows leave out its lag of ${count(total, 'record')} there`,
       ),
     ]
   })

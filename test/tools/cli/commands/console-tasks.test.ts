@@ -166,6 +166,6 @@ t.test('a group is described with its added partitions', async (t) => {
   await clientFor(t, cluster).producer().send({ topic: 'grown', partition: 3, value: 'waits' })
   t.match(await run('group describe growers'), {
     stdout: /grown +2 +- +0 +-.*\n +grown +3 +- +1 +-/,
-    stderr: /no committed offset in partition 3 of grown, so its lag leaves out 1 record/,
+    stderr: /no committed offset in partition 3 of grown, so the rows leave out its lag of 1 record/,
   })
 })
