@@ -8,13 +8,13 @@ import { whyNoCopyIsUsable } from './unusable-copies.ts'
 const lastByteOfOffset = 7
 const magicAt = 16
 
-/** Judges a replica that lacks offset 2, and a peer that was set aside after `damage`. */
-async function judge(damage: (peer: Copy) => void) {
+/** Judges a replica that lacks one offset, and a peer that was set aside after `damage`. */
+async function judge(damage: (peer: Copy) => void, lacked = 2) {
   const log = await new Bench().open()
   startEpoch(log)
   for (let n = 0; n < 5; n++) append(log)
   const [own, peer] = [await copyOf(log), await copyOf(log)]
-  flip(own, 2)
+  flip(own, lacked)
   damage(peer)
   return whyNoCopyIsUsable(
     [own, peer].map(({ bench: { disk } }) => ({
@@ -33,6 +33,11 @@ t.test('a lone batch that no header confirms excuses the hole', async (t) => {
     flip(peer, 1)
   })
   t.equal(reason, 'a lone batch')
+})
+
+t.test('a lone last batch excuses a hole at the end of the log', async (t) => {
+  t.equal(await judge((peer) => flip(peer, 3), 4), 'a lone batch')
+  t.equal(await judge(() => {}, 4), null)
 })
 
 t.test('the last intact batches excuse the hole if no header before or after them is theirs', async (t) => {

@@ -48,12 +48,20 @@ function whyUnusable(copy: StoredBatch, source: ReplicaFiles, damaged: ReplicaFi
   return null
 }
 
-/** Returns the offsets below the last intact batch that no intact batch has. */
-function missingOffsets({ intact }: ReplicaFiles): number[] {
-  return intact.flatMap(({ offset, segment }, index) => {
+/** Returns the offsets below the last intact batch that no intact batch has, and the first of any damage after it. */
+function missingOffsets({ disk, intact }: ReplicaFiles): number[] {
+  const gaps = intact.flatMap(({ offset, segment }, index) => {
     const from = intact[index - 1]?.endOffset ?? segment.baseOffset
     return Array.from({ length: offset - from }, (_, step) => from + step)
   })
+  const last = intact.at(-1)
+  const endsInDamage =
+    last &&
+    disk
+      .bytesOf(last.segment.path)
+      .subarray(last.to)
+      .some((byte) => byte !== 0)
+  return endsInDamage ? [...gaps, last.endOffset] : gaps
 }
 
 /** Whether damage precedes a batch, and the header after it does not confirm its offset. */
