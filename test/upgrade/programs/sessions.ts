@@ -97,6 +97,12 @@ export const shell = (commands: string): string => `~~~sh\n${commands}\n~~~\n`
 const prints = (command: string, output: string): string => `~~~console\n$ ${command}\n${output}~~~\n`
 const fileOf = ({ place }: Block): string => `${place.replace(/\W/g, '-')}.mjs`
 
+/** Returns the file name in a program's first line, if the page itself runs that file. */
+function invokedNameOf({ code }: Block, blocks: readonly Block[]): string | undefined {
+  const name = /^\/\/ (\w+\.mjs)\n/.exec(code)?.[1]
+  return blocks.some((block) => block.code.includes(`$ node ${name}\n`)) ? name : undefined
+}
+
 function pageSession(page: Page, pages: readonly Page[]): Session {
   const sequel = pages.find(({ path }) => path === sequels[page.path])
   const blocks = [...page.blocks, ...(sequel?.blocks ?? [])].filter(
@@ -104,10 +110,15 @@ function pageSession(page: Page, pages: readonly Page[]): Session {
   )
   return {
     title: page.path,
-    files: Object.fromEntries(blocks.filter(isProgram).map((block) => [fileOf(block), moduleOf(block)])),
+    files: Object.fromEntries(
+      blocks
+        .filter(isProgram)
+        .map((block) => [invokedNameOf(block, blocks) ?? fileOf(block), moduleOf(block)]),
+    ),
     script:
       shell(setupOf(page)) +
       blocks
+        .filter((block) => invokedNameOf(block, blocks) === undefined)
         .map((block) => preparationOf(block) + (isProgram(block) ? programStep(block) : commandStep(block)))
         .join(''),
     blocks,
