@@ -169,6 +169,8 @@ t.test('--follow copies new topics, partitions, configs and offsets, and outlast
   await until('the offset is copied', async () => (await offsetsOf(to, 'billing')) === '2')
   await source.brokers[0]?.kill()
   await source.brokers[0]?.restart()
+  await send(from, 'orders', 'after the restart')
+  await until('the copy has resumed', async () => (await valuesOf(target, 'orders')).length === 3)
   await from.admin().createPartitions('orders', 2)
   await from.admin().alterConfigs({ type: 'topic', name: 'orders' }, { 'retention.ms': '30d' })
   await send(from, 'refunds', 'c')
@@ -183,7 +185,7 @@ t.test('--follow copies new topics, partitions, configs and offsets, and outlast
   child.kill('SIGTERM')
   const outcome = await ended
   t.equal(outcome.code, 0, 'it stops cleanly', outcome)
-  t.match(jsonLines(outcome).at(-1), { type: 'stopped', records: 3 })
+  t.match(jsonLines(outcome).at(-1), { type: 'stopped', records: 4 })
   await agree('--check')
 })
 
