@@ -111,6 +111,9 @@ export const featureLevels = {
 
 export type Feature = keyof typeof featureLevels
 
+/** The lowest level at which a broker serves. Older data is raised to it at its first start (src/broker/upgrade). */
+export const baseLevel = 9
+
 export const newestLevel = 10
 
 /** The lowest level of a release that can be a peer of this one. Data directories of older releases still open. */
