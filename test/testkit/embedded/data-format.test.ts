@@ -1,21 +1,13 @@
 // @slow
-/**
- * Data directories of earlier releases (test/fixtures/format-*) open with all their records, log starts, configs
- * and committed offsets.
- */
-
-import { cpSync } from 'node:fs'
-import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
+/** Data directories of 718c09a open with all their records, log starts, configs and committed offsets. */
 import t from 'tap'
 import { Client } from '../../../client/client.ts'
 import { type BrokerEvent, startCluster } from '../../../src/testkit/embedded/embedded.ts'
-import { newDirectory } from '../../support/directory.ts'
+import { unpack } from '../../support/release-data.ts'
 
-const fixtures = fileURLToPath(new URL('../../../../test/fixtures/', import.meta.url))
 const codecs = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
 
-/** What write.mjs, beside the fixtures, sent to one partition of `orders`. */
+/** What the recording script sent to one partition of `orders`. */
 const expected = (partition: number): string[] =>
   codecs.flatMap((codec) =>
     [0, 1, 2, 3].flatMap((batch) =>
@@ -29,15 +21,14 @@ const expected = (partition: number): string[] =>
   )
 
 for (const [directory, nodes] of [
-  ['format-1/one', 1],
-  ['format-1/killed', 1],
-  ['format-1/three', 3],
+  ['one', 1],
+  ['killed', 1],
+  ['three', 3],
 ] as const) {
   t.test(
     `${directory} opens whole at feature level 2, accepts new records, and can be finalized`,
     async (t) => {
-      const dataDir = newDirectory(t)
-      cpSync(join(fixtures, directory), dataDir, { recursive: true })
+      const dataDir = unpack(t, '718c09a', directory)
       const complaints: BrokerEvent[] = []
       await using cluster = await startCluster({
         nodes,

@@ -1,16 +1,12 @@
 // @slow
-/** Data directories of 68264e8 (test/fixtures/format-1-extended) open whole, and keep their features at level 2. */
+/** Data directories of 68264e8 open whole, and keep their features at level 2. */
 
-import { cpSync } from 'node:fs'
-import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import { Client } from '../../../client/client.ts'
 import { type BrokerEvent, startCluster } from '../../../src/testkit/embedded/embedded.ts'
-import { newDirectory } from '../../support/directory.ts'
+import { unpack } from '../../support/release-data.ts'
 
-const fixtures = fileURLToPath(new URL('../../../../test/fixtures/format-1-extended/', import.meta.url))
 /** The fixture ages, and nothing in it may expire. */
 const settings = { 'offsets.retention.minutes': 2 ** 31 - 1, 'transactional.id.expiration.ms': 2 ** 31 - 1 }
 const committed = Array.from({ length: 30 }, (_, n) => `${n}`).filter((n) => Number(n) % 3 !== 2)
@@ -34,8 +30,7 @@ for (const [directory, nodes] of [
   ['three', 3],
 ] as const) {
   t.test(`${directory}: transactions, a compacted topic, snapshots and schemas`, async (t) => {
-    const dataDir = newDirectory(t)
-    cpSync(join(fixtures, directory), dataDir, { recursive: true })
+    const dataDir = unpack(t, '68264e8', directory)
     const errors: BrokerEvent[] = []
     const onEvent = (event: BrokerEvent) => void (event.level === 'error' && errors.push(event))
     await using cluster = await startCluster({ nodes, dataDir, settings, http: true, onEvent })

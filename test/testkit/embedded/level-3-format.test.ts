@@ -1,16 +1,14 @@
 // @slow
-/** Data directories and a backup of 82d36b2c (test/fixtures/level-3) open whole. */
-import { cpSync } from 'node:fs'
+/** Data directories and a backup of 82d36b2c open whole. */
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import t, { type Test } from 'tap'
 import { Client } from '../../../client/client.ts'
 import { type BrokerEvent, startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { newDirectory } from '../../support/directory.ts'
+import { unpack } from '../../support/release-data.ts'
 import { until } from '../../support/until.ts'
 import { lograft } from '../../tools/cli/executable.ts'
 
-const fixtures = fileURLToPath(new URL('../../../../test/fixtures/level-3/', import.meta.url))
 const settings = {
   // The fixture ages, and nothing in it may expire.
   'offsets.retention.minutes': 2 ** 31 - 1,
@@ -98,23 +96,17 @@ async function checkWhole(t: Test, dataDir: string, nodes: number, level?: numbe
   return events
 }
 
-function copyOf(t: Test, fixture: string): string {
-  const dataDir = newDirectory(t)
-  cpSync(join(fixtures, fixture), dataDir, { recursive: true })
-  return dataDir
-}
-
 t.test('a broker that lost its power replays its write-ahead log', async (t) => {
-  const events = await checkWhole(t, copyOf(t, 'killed'), 1, 3)
+  const events = await checkWhole(t, unpack(t, '82d36b2c', 'killed'), 1, 3)
   t.ok(events.filter(({ event }) => event === 'log.replayed').length >= 3)
 })
 
 t.test('a cluster that stopped after a reassignment', async (t) => {
-  await checkWhole(t, copyOf(t, 'three'), 3, 3)
+  await checkWhole(t, unpack(t, '82d36b2c', 'three'), 3, 3)
 })
 
 t.test('a backup is verified and restored', async (t) => {
-  const [backup, dataDir] = [join(fixtures, 'backup'), newDirectory(t)]
+  const [backup, dataDir] = [unpack(t, '82d36b2c', 'backup'), newDirectory(t)]
   t.match(await lograft(['backup', 'verify', backup]), { code: 0 })
   t.match(await lograft(['backup', 'restore', backup, '--data-dir', join(dataDir, 'node-1')]), { code: 0 })
   await checkWhole(t, dataDir, 1)

@@ -1,26 +1,19 @@
 // @slow
-/** The data directories, the object store and the backups of d83ce4ba (test/fixtures/level-4) open whole. */
-import { cpSync } from 'node:fs'
+/** The data directories, the object store and the backups of d83ce4ba open whole. */
 import { join } from 'node:path'
-import { fileURLToPath, pathToFileURL } from 'node:url'
+import { pathToFileURL } from 'node:url'
 import t, { type Test } from 'tap'
 import { Client } from '../../../client/client.ts'
 import { newestLevel } from '../../../src/machines/cluster/features.ts'
 import { type BrokerEvent, startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { untilEvicted } from '../../remote/until-evicted.ts'
 import { newDirectory } from '../../support/directory.ts'
+import { unpack } from '../../support/release-data.ts'
 import { lograft } from '../../tools/cli/executable.ts'
 
-const fixtures = fileURLToPath(new URL('../../../../test/fixtures/level-4/', import.meta.url))
 const committedBelow = (length: number) => Array.from({ length }, (_, n) => n).filter((n) => n % 3 !== 2)
 
-function copyOf(t: Test, fixture: string): string {
-  const directory = newDirectory(t)
-  cpSync(join(fixtures, fixture), directory, { recursive: true })
-  return directory
-}
-
-const copyOfStore = (t: Test): string => pathToFileURL(copyOf(t, 'store')).href
+const copyOfStore = (t: Test): string => pathToFileURL(unpack(t, 'd83ce4ba', 'store')).href
 
 async function start(dataDir: string, nodes: number, storeUrl?: string) {
   const settings = {
@@ -57,7 +50,7 @@ async function checkWhole(t: Test, client: Client): Promise<void> {
 }
 
 t.test('a cluster continues its tiered topic, before and after the upgrade is finalized', async (t) => {
-  await using running = await start(copyOf(t, 'three'), 3, copyOfStore(t))
+  await using running = await start(unpack(t, 'd83ce4ba', 'three'), 3, copyOfStore(t))
   const { client, bootstrap } = running
   await checkWhole(t, client)
   const features = await client.admin().describeFeatures()
@@ -92,7 +85,7 @@ for (const [name, title] of [
   ['full-backup', 'includes the remote records'],
 ] as const) {
   t.test(`a backup that ${title} is verified and restored`, async (t) => {
-    const [backup, dataDir] = [join(fixtures, name), newDirectory(t)]
+    const [backup, dataDir] = [unpack(t, 'd83ce4ba', name), newDirectory(t)]
     const storeUrl = name === 'backup' ? copyOfStore(t) : undefined
     t.match(await lograft(['backup', 'verify', backup]), { code: 0 })
     if (storeUrl !== undefined) {

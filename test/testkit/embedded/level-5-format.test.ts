@@ -1,22 +1,14 @@
 // @slow
-/** The data directories, the object store and the backup of 78c858d2 (test/fixtures/level-5) open whole. */
-import { cpSync } from 'node:fs'
+/** The data directories, the object store and the backup of 78c858d2 open whole. */
 import { join } from 'node:path'
-import { fileURLToPath, pathToFileURL } from 'node:url'
+import { pathToFileURL } from 'node:url'
 import t, { type Test } from 'tap'
 import { Client } from '../../../client/client.ts'
 import { newestLevel } from '../../../src/machines/cluster/features.ts'
 import { type BrokerEvent, startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { newDirectory } from '../../support/directory.ts'
+import { unpack } from '../../support/release-data.ts'
 import { lograft } from '../../tools/cli/executable.ts'
-
-const fixtures = fileURLToPath(new URL('../../../../test/fixtures/level-5/', import.meta.url))
-
-function copyOf(t: Test, fixture: string): string {
-  const directory = newDirectory(t)
-  cpSync(join(fixtures, fixture), directory, { recursive: true })
-  return directory
-}
 
 async function start(dataDir: string, nodes: number, store?: string) {
   const settings = {
@@ -52,7 +44,7 @@ async function checkWhole(t: Test, client: Client): Promise<void> {
 }
 
 t.test('a cluster keeps its queue and snapshot, before and after the upgrade is finalized', async (t) => {
-  await using running = await start(copyOf(t, 'three'), 3, copyOf(t, 'store'))
+  await using running = await start(unpack(t, '78c858d2', 'three'), 3, unpack(t, '78c858d2', 'store'))
   const admin = running.client.admin()
   t.equal((await admin.describeFeatures()).find(({ name }) => name === 'lograft.version')?.level, 5)
   await checkWhole(t, running.client)
@@ -62,7 +54,7 @@ t.test('a cluster keeps its queue and snapshot, before and after the upgrade is 
 })
 
 t.test('a backup is verified and restored', async (t) => {
-  const [backup, dataDir] = [join(fixtures, 'backup'), newDirectory(t)]
+  const [backup, dataDir] = [unpack(t, '78c858d2', 'backup'), newDirectory(t)]
   t.match(await lograft(['backup', 'verify', backup]), { code: 0 })
   t.match(await lograft(['backup', 'restore', backup, '--data-dir', join(dataDir, 'node-1')]), { code: 0 })
   await using running = await start(dataDir, 1)

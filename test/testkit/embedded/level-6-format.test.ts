@@ -1,13 +1,13 @@
 // @slow
 /** The data directories and the backups that releases 0.6 and 0.7 wrote open without loss. */
-import { cpSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import type { Client } from '../../../client/client.ts'
 import { newestLevel } from '../../../src/machines/cluster/features.ts'
 import { newDirectory } from '../../support/directory.ts'
+import { unpack } from '../../support/release-data.ts'
 import { lograft } from '../../tools/cli/executable.ts'
-import { fixtures, start, values } from './stored-data.ts'
+import { start, values } from './stored-data.ts'
 
 async function checkWhole(t: Test, client: Client): Promise<void> {
   const admin = client.admin()
@@ -18,10 +18,9 @@ async function checkWhole(t: Test, client: Client): Promise<void> {
   t.equal((await admin.committedOffsets('billing')).length, 6)
 }
 
-for (const fixture of ['level-6', 'level-6-reserve']) {
-  t.test(`${fixture}: a cluster keeps its queue, its transaction and its offsets`, async (t) => {
-    const dataDir = newDirectory(t)
-    cpSync(join(fixtures, fixture, 'three'), dataDir, { recursive: true })
+for (const commit of ['e2ad8d97', '41595380']) {
+  t.test(`${commit}: a cluster keeps its queue, its transaction and its offsets`, async (t) => {
+    const dataDir = unpack(t, commit, 'three')
     await using running = await start(dataDir, 3)
     const admin = running.client.admin()
     t.equal((await admin.describeFeatures()).find(({ name }) => name === 'lograft.version')?.level, 6)
@@ -31,8 +30,8 @@ for (const fixture of ['level-6', 'level-6-reserve']) {
     t.strictSame(running.errors, [])
   })
 
-  t.test(`${fixture}: a backup is verified and restored`, async (t) => {
-    const [backup, dataDir] = [join(fixtures, fixture, 'backup'), newDirectory(t)]
+  t.test(`${commit}: a backup is verified and restored`, async (t) => {
+    const [backup, dataDir] = [unpack(t, commit, 'backup'), newDirectory(t)]
     t.match(await lograft(['backup', 'verify', backup]), { code: 0 })
     t.match(await lograft(['backup', 'restore', backup, '--data-dir', join(dataDir, 'node-1')]), { code: 0 })
     await using running = await start(dataDir, 1)

@@ -3,4 +3,4 @@
 import t from 'tap'
 import { testStoredTables } from './stored-tables.ts'
 
-testStoredTables(t, 7)
+testStoredTables(t, 'e5a44734')

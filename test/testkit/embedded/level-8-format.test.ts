@@ -4,4 +4,4 @@ import t from 'tap'
 import { storedSeries } from './stored-series.ts'
 import { testStoredTables } from './stored-tables.ts'
 
-testStoredTables(t, 8, storedSeries)
+testStoredTables(t, 'd99da572', storedSeries)

@@ -1,24 +1,18 @@
 // @slow
 /** What release 0.10 wrote opens without loss, including its tiered topic and a backup that refers to the object store. */
-import { cpSync } from 'node:fs'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { pathToFileURL } from 'node:url'
 import t, { type Test } from 'tap'
 import { newestLevel } from '../../../src/machines/cluster/features.ts'
 import { newDirectory } from '../../support/directory.ts'
+import { unpack } from '../../support/release-data.ts'
 import { lograft } from '../../tools/cli/executable.ts'
-import { fixtures, type Running, start, values } from './stored-data.ts'
+import { type Running, start, values } from './stored-data.ts'
 import { storedSeries } from './stored-series.ts'
 import { testStoredTables } from './stored-tables.ts'
 
-const fixture = join(fixtures, 'level-9')
-
-function copyOf(t: Test, name: string): string {
-  const directory = newDirectory(t)
-  cpSync(join(fixture, name), directory, { recursive: true })
-  return directory
-}
+const commit = '5a5c1411'
 
 const withStore = (url: string) => ({ 'remote.log.storage.system.enable': true, 'lograft.remote.url': url })
 
@@ -41,18 +35,22 @@ async function checkWhole(t: Test, { client, errors }: Running): Promise<void> {
   t.strictSame(errors, [])
 }
 
-testStoredTables(t, 9, storedSeries)
+testStoredTables(t, commit, storedSeries)
 
 t.test('a tiered broker keeps its records, before and after it is finalized', async (t) => {
-  await using running = await start(copyOf(t, 'tiered'), 1, withStore(pathToFileURL(copyOf(t, 'store')).href))
+  await using running = await start(
+    unpack(t, commit, 'tiered'),
+    1,
+    withStore(pathToFileURL(unpack(t, commit, 'store')).href),
+  )
   await checkWhole(t, running)
   await running.client.admin().updateFeatures({ 'lograft.version': newestLevel })
   await checkWhole(t, running)
 })
 
 t.test('a backup that refers to the store is restored, and the next one needs no store', async (t) => {
-  const url = pathToFileURL(copyOf(t, 'store')).href
-  const referring = join(fixture, 'tiered-backup')
+  const url = pathToFileURL(unpack(t, commit, 'store')).href
+  const referring = unpack(t, commit, 'tiered-backup')
   t.match(await lograft(['backup', 'verify', referring, '--remote-url', url]), {
     code: 0,
     stdout: /The store has them/,
@@ -60,8 +58,8 @@ t.test('a backup that refers to the store is restored, and the next one needs no
   await using restored = await start(await restore(t, referring, '--remote-url', url), 1, withStore(url))
   await checkWhole(t, restored)
 
-  await using original = await start(copyOf(t, 'tiered'), 1, withStore(url))
-  const backups = copyOf(t, 'tiered-backup')
+  await using original = await start(unpack(t, commit, 'tiered'), 1, withStore(url))
+  const backups = unpack(t, commit, 'tiered-backup')
   t.match(await lograft(['backup', 'create', backups, '--bootstrap', original.cluster.bootstrap.join()]), {
     code: 0,
     stdout: /^backup 2 /,

@@ -1,13 +1,10 @@
 /** Opens and reads the data that releases have written to test/fixtures. */
-import { fileURLToPath } from 'node:url'
 import { Client } from '../../../client/client.ts'
 import {
   type BrokerEvent,
   type ClusterOptions,
   startCluster,
 } from '../../../src/testkit/embedded/embedded.ts'
-
-export const fixtures = fileURLToPath(new URL('../../../../test/fixtures/', import.meta.url))
 
 export async function start(dataDir: string, nodes: number, more: ClusterOptions['settings'] = {}) {
   // Turn retention off, because the fixture's timestamps get older and nothing in it may expire.

@@ -1,4 +1,4 @@
-/** The checks of what test/fixtures/level-8/write.mjs adds. The fixture of level 9 has the same data. */
+/** The checks of what test/fixtures/releases/d99da572.mjs adds. Later releases have the same data. */
 import type { Test } from 'tap'
 import { type Client, type Position, partitionOfKey } from '../../../client/client.ts'
 import { until } from '../../support/until.ts'

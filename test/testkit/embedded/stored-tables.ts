@@ -1,13 +1,14 @@
-/** The tests of what test/fixtures/level-7/write.mjs stores. The fixture of level 8 has the same data, and more. */
-import { cpSync } from 'node:fs'
+/** The tests of what test/fixtures/releases/e5a44734.mjs stores. Later releases have the same data, and more. */
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import type { Test } from 'tap'
 import type { Client } from '../../../client/client.ts'
 import { newestLevel } from '../../../src/machines/cluster/features.ts'
 import { newDirectory } from '../../support/directory.ts'
+import { unpack } from '../../support/release-data.ts'
 import { lograft } from '../../tools/cli/executable.ts'
-import { fixtures, type Running, start, values } from './stored-data.ts'
+import { release } from '../../upgrade/releases.ts'
+import { type Running, start, values } from './stored-data.ts'
 
 const ledger = { topic: 'ledger', partition: 0 }
 
@@ -15,12 +16,6 @@ const ledger = { topic: 'ledger', partition: 0 }
 export interface AddedData {
   checkWhole(t: Test, client: Client): Promise<void>
   checkContinues(t: Test, running: Running): Promise<void>
-}
-
-function copyOf(t: Test, directory: string): string {
-  const dataDir = newDirectory(t)
-  cpSync(directory, dataDir, { recursive: true })
-  return dataDir
 }
 
 const stateOf = (count: bigint, ...names: string[]) => ({
@@ -69,13 +64,14 @@ async function checkContinues(t: Test, client: Client): Promise<void> {
   t.strictSame(reopened.get('desk'), stateOf(6n, 'ada', 'dan'))
 }
 
-export function testStoredTables(t: Test, level: number, added?: AddedData): void {
-  const fixture = join(fixtures, `level-${level}`)
-
+export function testStoredTables(t: Test, commit: string, added?: AddedData): void {
   t.test('a cluster keeps its tables and snapshots, before and after it is finalized', async (t) => {
-    await using running = await start(copyOf(t, join(fixture, 'three')), 3)
+    await using running = await start(unpack(t, commit, 'three'), 3)
     const admin = running.client.admin()
-    t.equal((await admin.describeFeatures()).find(({ name }) => name === 'lograft.version')?.level, level)
+    t.equal(
+      (await admin.describeFeatures()).find(({ name }) => name === 'lograft.version')?.level,
+      release(commit).level,
+    )
     await checkWhole(t, running.client)
     await added?.checkWhole(t, running.client)
     await admin.updateFeatures({ 'lograft.version': newestLevel })
@@ -88,7 +84,7 @@ export function testStoredTables(t: Test, level: number, added?: AddedData): voi
 
   t.test('a backup restores the tables and snapshots', async (t) => {
     const dataDir = newDirectory(t)
-    const restore = ['backup', 'restore', join(fixture, 'backup'), '--data-dir', join(dataDir, 'node-1')]
+    const restore = ['backup', 'restore', unpack(t, commit, 'backup'), '--data-dir', join(dataDir, 'node-1')]
     t.match(await lograft(restore), { code: 0 })
     await using running = await start(dataDir, 1)
     await checkWhole(t, running.client)
@@ -99,7 +95,7 @@ export function testStoredTables(t: Test, level: number, added?: AddedData): voi
   })
 
   t.test('a standby stays read-only', async (t) => {
-    await using running = await start(copyOf(t, join(fixture, 'standby')), 1)
+    await using running = await start(unpack(t, commit, 'standby'), 1)
     await using prices = await running.client.table('prices')
     t.strictSame([...prices], [['tea', 3]])
     await t.rejects(running.client.producer().send({ topic: 'prices', key: 'tea', value: '4' }), /read-only/)

@@ -3,12 +3,13 @@
 /** What the backup commands print when the object store is down, or is not the right one. */
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
-import { fileURLToPath, pathToFileURL } from 'node:url'
+import { pathToFileURL } from 'node:url'
 import t from 'tap'
 import { newDirectory } from '../../support/directory.ts'
+import { unpack } from '../../support/release-data.ts'
 import { lograft } from '../cli/executable.ts'
 
-const backup = fileURLToPath(new URL('../../../../test/fixtures/level-4/backup', import.meta.url))
+const backup = unpack(t, 'd83ce4ba', 'backup')
 const verify = ['backup', 'verify', backup]
 
 t.test('a command outlives its pauses between retries, and reports the failure', async (t) => {
