@@ -136,8 +136,11 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
   ],
   // Connects a client to the handlers of any broker; main.ts gives it the server and the peer network.
   'src/services/gateway': ['src/base', 'src/io', 'src/protocol', 'src/records', 'client'],
+  // What the command line, the HTTP API and the test kit do to a cluster, with its checks and warnings.
+  'src/operations': ['src/base', 'src/config', 'src/protocol', 'client'],
   // The HTTP API is an ordinary user of the client. Of the broker and the server it sees `readOnlyViews` only.
   'src/services/http': [
+    'src/operations',
     'src/security/tls',
     'src/security/authentication',
     'src/base',
@@ -178,6 +181,7 @@ const mayImport: { readonly [directory: string]: readonly string[] } = {
   // `acl check` runs the broker's pure authorizer;
   // `produce` and `consume` use the registry's value codecs.
   'src/tools/cli': [
+    'src/operations',
     'src/tools/supervisor',
     'src/broker/readiness/readiness.ts',
     'src/broker/storage/host-directory.ts',
@@ -476,6 +480,7 @@ t.test('HTTP and the registry reach a partition only through the handlers', asyn
   const harmless = [
     ...entrances,
     'src/services/notation',
+    'src/operations',
     'src/formats',
     'src/planner',
     'client',

@@ -15,10 +15,14 @@ export const token = {
 export const unauthorized = new EventTarget()
 
 export class ApiError extends Error {
-  /** @param status 0 when there is no response */
+  /**
+   * @param status 0 when there is no response
+   * @param warning what the user has to confirm before the request is repeated with `force`
+   */
   constructor(
     readonly status: number,
     message: string,
+    readonly warning?: string,
   ) {
     super(message)
   }
@@ -54,5 +58,5 @@ export async function request(
     unauthorized.dispatchEvent(new Event('response'))
   const problem = await response.json().catch(() => null)
   const reason = problem?.detail ?? problem?.message ?? `The response has status ${response.status}.`
-  throw new ApiError(response.status, reason)
+  throw new ApiError(response.status, reason, problem?.warning)
 }

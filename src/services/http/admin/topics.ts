@@ -4,6 +4,7 @@ import type { TopicMetadata } from '../../../../client/client.ts'
 import type { BrokerStatus } from '../../../broker/status.ts'
 import { plainValues } from '../../../config/plain-values.ts'
 import { table, topicSettingDefaults } from '../../../config/table.ts'
+import { growthWarning } from '../../../operations/add-partitions.ts'
 import { onTopic } from '../../../protocol/acl.ts'
 import { callerOf, type HttpCaller } from '../access/caller.ts'
 import { needsTopic } from '../access/route-access.ts'
@@ -92,8 +93,19 @@ export function topicRoutes(app: FastifyInstance, { reports, status, clock }: Ht
   })
 
   serve(app, topicApi['PATCH /api/topics/:topic'], needsTopic('Alter'), async (request, reply) => {
-    const { params, body } = request
-    refuseInternal(await topicMetadataOf(readerOf(request), params.topic))
+    const { params, query, body } = request
+    const topic = await topicMetadataOf(readerOf(request), params.topic)
+    refuseInternal(topic)
+    const warning = growthWarning({
+      topic: topic.name,
+      from: topic.partitions.length,
+      to: body.partitions,
+      policy: status.cleanupPolicy(topic.topicId)?.join() ?? null,
+    })
+    if (warning !== null && query.force !== true) {
+      const detail = `${warning}. To add the partitions, pass force=true`
+      throw new HttpProblem(409, 'Confirmation needed', detail, 'POLICY_VIOLATION', { warning })
+    }
     await callerOf(request).client.admin().createPartitions(params.topic, body.partitions)
     return reply.code(204).send()
   })

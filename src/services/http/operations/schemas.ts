@@ -67,6 +67,7 @@ export const ProblemDocument = Type.Object(
     code: Type.Optional(
       Type.String({ description: "Kafka's error code, where a broker rejected the request" }),
     ),
+    warning: Type.Optional(Type.String({ description: 'the consequence that `force` would accept' })),
     line: Type.Optional(Type.Integer({ description: 'of an invalid record in the request body, from 1' })),
     record: Type.Optional(Type.Integer({ description: 'its number, from 1' })),
     field: Type.Optional(Type.String({ description: 'its invalid field' })),

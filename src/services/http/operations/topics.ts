@@ -117,8 +117,9 @@ export const topicApi = operations('topics', {
     id: 'addPartitions',
     summary: 'Add partitions to a topic',
     description:
-      'Keys then belong to different partitions, which stops the tables of the topic until they pass `partitionOf`.',
+      'Keys then belong to different partitions. So without `force`, a topic with the cleanup policy `snapshot` or `compact` gets 409, whose `warning` says what to do first.',
     params: TopicParams,
+    query: strict({ force: Type.Optional(Type.Boolean({ description: 'confirms the warning' })) }),
     body: strict({ partitions: int32From(1, { description: 'the new total' }) }),
     bodyBytesMax: adminBodyBytesMax,
     responses: { 204: null },

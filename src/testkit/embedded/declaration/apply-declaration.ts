@@ -3,6 +3,7 @@ import type { Admin } from '../../../../client/client.ts'
 import { brokerPrincipal } from '../../../base/request-origin.ts'
 import type { LocalBroker } from '../../../broker/local-broker.ts'
 import type { BrokerServices } from '../../../main.ts'
+import { describeGrowth, growthWarning } from '../../../operations/add-partitions.ts'
 import { GatewayClient } from '../../../services/gateway/gateway-client.ts'
 import { createMissingTopic } from '../initial-topics.ts'
 import { applySchemas } from './apply-schemas.ts'
@@ -44,7 +45,7 @@ export async function applyDeclaration(
     for (const topic of declaration.topics) {
       try {
         if (await createMissingTopic(broker, topic)) created.add(topic.name)
-        else await updateTopic(client.admin(), topic)
+        else await updateTopic(client.admin(), topic, isFirstStart)
       } catch (cause) {
         throw topicError(topic, cause)
       }
@@ -65,13 +66,21 @@ export async function applyDeclaration(
   }
 }
 
-async function updateTopic(admin: Admin, declared: DeclaredTopic): Promise<void> {
+async function updateTopic(admin: Admin, declared: DeclaredTopic, isFirstStart: boolean): Promise<void> {
   const { name, partitions, configs } = declared
   const existing = (await admin.describeTopics([name])).flatMap((topic) => topic.partitions)
   const replicationFactors = existing.slice(0, 1).map(({ replicas }) => replicas.length)
   const conflict = sizeConflictOf(declared, { partitions: existing.length, replicationFactors })
   if (conflict !== null)
     throw new Error(`${conflict.reason}; declare that, or delete the topic or the data directory`)
+  if (partitions !== undefined && partitions > existing.length && !isFirstStart) {
+    const growth = await describeGrowth(admin, name, partitions)
+    const warning = growthWarning({ ...growth, newPolicy: configs['cleanup.policy'] })
+    if (warning !== null)
+      throw new Error(
+        `${warning}. To add the partitions, declare ${existing.length} for now, and run lograft topic alter ${name} --partitions ${partitions}`,
+      )
+  }
   if (Object.keys(configs).length > 0) await admin.alterConfigs({ type: 'topic', name }, configs)
   if (partitions !== undefined && partitions > existing.length) await admin.createPartitions(name, partitions)
 }

@@ -6,6 +6,7 @@ import type { Client, TopicPartition } from '../../../../client/client.ts'
 import { asKafkaError, type RetentionForecast } from '../../../../client/internal.ts'
 import { retentionLimits } from '../../../base/cleanup-policy.ts'
 import { listItems } from '../../../config/values.ts'
+import { growthWarning } from '../../../operations/add-partitions.ts'
 import { keepPendingConfig, queueConfig } from '../../../protocol/queues.ts'
 import { snapshotsTopicOf } from '../../../protocol/snapshot-format.ts'
 import {
@@ -85,7 +86,14 @@ export async function risksOf(client: Client, difference: TopicDifference): Prom
     .map((name) => ({ name, to: defaultAfter(difference, name) ?? undefined }))
   const proposed = { ...state.configs, ...knownValues([...inheritedLimits, ...edits]) }
   const risks = kindRisks(state.configs, proposed)
-  if (partitions !== null && hasPolicy(state.configs, 'snapshot')) risks.push(movedKeys)
+  const movedKeys = growthWarning({
+    topic: state.name,
+    from: state.partitions,
+    to: partitions ?? state.partitions,
+    policy: state.configs['cleanup.policy'] ?? null,
+    newPolicy: proposed['cleanup.policy'],
+  })
+  if (movedKeys !== null) risks.push(movedKeys)
   if (!edits.some(mayKeepLess)) return risks
   try {
     return [...risks, ...(await deletionsOf(client, state, edits, proposed))]
@@ -97,9 +105,6 @@ export async function risksOf(client: Client, difference: TopicDifference): Prom
     ]
   }
 }
-
-export const movedKeys =
-  'added partitions change the partition of its keys, and stop every table on it until the code passes partitionOf'
 
 const unknown = (why: string): string => `it is unknown which records this would delete: ${why}`
 

@@ -21,7 +21,7 @@ import {
 } from '../../../testkit/embedded/declaration/seed-records.ts'
 import { sizeConflictOf, topicError } from '../../../testkit/embedded/declaration/topic-rules.ts'
 import { count } from '../format.ts'
-import { movedKeys, risksOf } from './deletion-risks.ts'
+import { risksOf } from './deletion-risks.ts'
 import { planSchemas, type SchemaPlan, seedSchemasOf } from './schema-plan.ts'
 import { changeTopic } from './topic-changes.ts'
 import { differenceOf, hasPolicy, isChange, isQueue, type TopicDifference } from './topic-difference.ts'
@@ -146,14 +146,10 @@ async function incompleteQueues(admin: Admin, differences: readonly TopicDiffere
   return new Set([...found].flatMap(([name, topic]) => (topic ? [] : name)))
 }
 
-function notesOf(
-  { declared, state, partitions, kept }: TopicDifference,
-  incomplete: ReadonlySet<string>,
-): string[] {
+function notesOf({ declared, state, kept }: TopicDifference, incomplete: ReadonlySet<string>): string[] {
   const notes = ineffectiveLimits({ ...kept, ...declared.configs })
   if (state === null) return notes
   if (declared.records.length > 0) notes.push('the topic exists, so its records in the file are not written')
-  if (partitions !== null && hasPolicy(state.configs, 'compact')) notes.push(movedKeys)
   if (incomplete.has(state.name))
     notes.push(`the queue discards failed jobs, until lograft queue create ${state.name} sets up its group`)
   return notes

@@ -12,9 +12,10 @@ import {
   UnsupportedVersion,
 } from '../../../../client/client.ts'
 import type { PartitionMetadata } from '../../../../client/internal.ts'
-import { hasSnapshotPolicy } from '../../../base/cleanup-policy.ts'
+import { describeGrowth, growthWarning } from '../../../operations/add-partitions.ts'
 import { restoreSourceConfig } from '../../../protocol/apis/restore-partitions.ts'
-import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
+import { type ConfirmFlags, confirm, confirmOnCluster } from '../confirm.ts'
+import { chooseCluster, describeChoice } from '../contexts/cluster-choice.ts'
 import { deleteEach } from '../delete-each.ts'
 import { UsageError } from '../errors.ts'
 import { byteSize, count, named, nullIfUnknown } from '../format.ts'
@@ -209,7 +210,7 @@ export function runTopicAlter(name: string, flags: AlterFlags): Promise<void> {
   }
   return withClient(flags, async (client) => {
     const admin = client.admin()
-    if (flags.partitions !== undefined) await warnOfTables(admin, name, flags)
+    if (flags.partitions !== undefined) await confirmGrowth(admin, name, flags.partitions, flags)
     // Change the configs first: the broker may reject them, and added partitions could not be removed again.
     if (flags.deleteConfig !== undefined) await checkConfigNames(admin, name, flags.deleteConfig)
     if (hasChanges) await admin.alterConfigs({ type: 'topic', name }, changes)
@@ -220,17 +221,15 @@ export function runTopicAlter(name: string, flags: AlterFlags): Promise<void> {
   })
 }
 
-/** Tables use these two policies. The warning is skipped for a user who may alter the topic but not read its configs. */
-async function warnOfTables(admin: Admin, name: string, flags: AlterFlags): Promise<void> {
-  const [config] = await admin.describeConfigs({ type: 'topic', name }, ['cleanup.policy']).catch(() => [])
-  const policy = config?.value ?? ''
-  if (!/snapshot|compact/.test(policy)) return
-  printWarning(
-    `${name} has cleanup.policy=${policy}. Added partitions change the partition of its keys, and stop every table on it until the code passes partitionOf`,
-  )
-  // Most compacted topics have no table, and scripts that add partitions to them must not stop at a question.
-  if (hasSnapshotPolicy(policy))
-    await confirmOnCluster(`add partitions to ${name}? They cannot be removed.`, flags)
+async function confirmGrowth(admin: Admin, name: string, total: number, flags: AlterFlags): Promise<void> {
+  const growth = await describeGrowth(admin, name, total)
+  const warning = growthWarning({ ...growth, newPolicy: flags.config?.['cleanup.policy'] })
+  if (warning === null) return
+  printWarning(warning)
+  const cluster = describeChoice(chooseCluster(flags, process.env))
+  await confirm(`On ${cluster}: add partitions to ${name}? They cannot be removed.`, flags, {
+    awaitsPipe: false,
+  })
 }
 
 /**

@@ -100,3 +100,17 @@ t.test('partitions are added, and never removed', async (t) => {
   t.match(String((await grow(2 ** 31 - 1)).status), /^4/)
   t.match((await empty('growing')).body, { partitions: { length: 5 } })
 })
+
+t.test('a topic that keeps a state for each key gets partitions only with force', async (t) => {
+  for (const [name, policy] of Object.entries({ saved: 'snapshot', latest: 'compact,delete' })) {
+    await create(name, policy)
+    const grow = (query: string) => request('PATCH', `/api/topics/${name}${query}`, { partitions: 4 })
+    for (const query of ['', '?force=false'])
+      t.match((await grow(query)).body, {
+        status: 409,
+        detail: /force=true/,
+        warning: /partitionOfKey\(key, 3\)/,
+      })
+    t.equal((await grow('?force=true')).status, 204)
+  }
+})

@@ -95,11 +95,11 @@ t.test('the default of a pruned limit follows the new policy', async (t) => {
   t.strictSame(await risks('idle-limit', 'cleanup.policy: [snapshot, delete]', prunes), [])
 })
 
-t.test('more partitions for a topic with snapshots need a confirmation', async (t) => {
+t.test('more partitions for a topic with snapshots or compaction need a confirmation', async (t) => {
   const { topics } = await plan(
     topicsFile('{ name: ledger, partitions: 2 }', '{ name: compacted, partitions: 2 }'),
   )
-  t.match(topics, [{ risks: [/stop every table/] }, { risks: [], notes: [/stop every table/] }])
+  t.match(topics, [{ risks: [/stop every table/] }, { risks: [/stop every table/] }])
 })
 
 t.test('a snapshot from a clock that is ahead is not taken for a young one', async (t) => {

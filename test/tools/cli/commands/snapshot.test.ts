@@ -184,5 +184,7 @@ t.test("a table's names and keys can be read, and a name can be retired", async 
     '--yes',
   )
   await run('snapshot', 'retire', 'carts', '--name', 'default', '--allow-loss')
-  t.match((await run('topic', 'alter', 'seats', '--partitions', '2')).stderr, /stop every table/)
+  const grow = ['topic', 'alter', 'seats', '--partitions', '2']
+  await fails(t, 2, /stop every table.*nothing was changed.*--yes/s, ...grow)
+  t.match((await run(...grow, '--yes')).stderr, /partitionOfKey\(key, 1\)/)
 })

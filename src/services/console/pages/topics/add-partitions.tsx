@@ -1,10 +1,11 @@
 /** Raises the number of a topic's partitions. */
 import { useState } from 'preact/hooks'
 import { call } from '../../api/call.ts'
+import { asApiError } from '../../api/request.ts'
 import { reloadQueries } from '../../api/use-query.ts'
 import { plural } from '../../text/format.ts'
 import { DialogButton, FormDialog } from '../../ui/dialog.tsx'
-import { NumberField } from '../../ui/fields.tsx'
+import { Checkbox, NumberField } from '../../ui/fields.tsx'
 import { Notice } from '../../ui/states.tsx'
 import { showToast } from '../../ui/toast.tsx'
 
@@ -25,14 +26,30 @@ export function AddPartitions(props: AddPartitionsProps) {
 
 function PartitionsDialog({ topic, count, onClose }: AddPartitionsProps & { onClose: () => void }) {
   const [total, setTotal] = useState(String(count + 1))
-  const add = async (): Promise<void> => {
+  const [warning, setWarning] = useState<string | null>(null)
+  const [force, setForce] = useState(false)
+  const add = async (): Promise<'stay open' | undefined> => {
     const partitions = Number(total)
-    await call('PATCH /api/topics/:topic', { params: { topic }, body: { partitions } })
+    try {
+      await call('PATCH /api/topics/:topic', { params: { topic }, query: { force }, body: { partitions } })
+    } catch (error) {
+      const unconfirmed = asApiError(error).warning
+      if (unconfirmed === undefined) throw error
+      setWarning(unconfirmed)
+      return 'stay open'
+    }
     showToast(`Topic ${topic} has ${plural(partitions, 'partition')}.`)
     reloadQueries()
+    return undefined
   }
   return (
-    <FormDialog title="Add partitions" submit="Add" onSubmit={add} onClose={onClose}>
+    <FormDialog
+      title="Add partitions"
+      submit="Add"
+      canSubmit={warning === null || force}
+      onSubmit={add}
+      onClose={onClose}
+    >
       <NumberField
         label="New total"
         hint={`The topic has ${plural(count, 'partition')}.`}
@@ -44,9 +61,14 @@ function PartitionsDialog({ topic, count, onClose }: AddPartitionsProps & { onCl
       />
       <Notice tone="warning">
         Partitions cannot be removed. New records of a key may go to a different partition than its earlier
-        ones, which breaks their order and their compaction. Every table on this topic stops until its code
-        passes <code>partitionOf</code>.
+        ones, which breaks their order.
       </Notice>
+      {warning !== null && (
+        <>
+          <Notice tone="warning">Topic {warning}.</Notice>
+          <Checkbox label="Add the partitions anyway" value={force} onChange={setForce} />
+        </>
+      )}
     </FormDialog>
   )
 }
