@@ -16,6 +16,7 @@ import { namedControllers } from '../machines/cluster/controllers.ts'
 import { checkOthersSuffice } from '../machines/cluster/drains.ts'
 import { isEnabled } from '../machines/cluster/features.ts'
 import type { ClusterState } from '../machines/cluster/state.ts'
+import type { DialOutcome } from '../peers/dial-outcome.ts'
 import type { PeerNetwork } from '../peers/peer-network.ts'
 import type { ReplicaHost } from '../replica/replica-host.ts'
 import { Admission } from './admission/admission.ts'
@@ -46,7 +47,6 @@ import { FileScrubber } from './partitions/file-scrubber.ts'
 import type { HostedPartitions } from './partitions/hosted-partitions.ts'
 import { ScrubFile } from './partitions/scrub-file.ts'
 import { Scrubber } from './partitions/scrubber.ts'
-import { UpgradeCheck } from './partitions/upgrade-check.ts'
 import { HostReadiness } from './readiness/host-readiness.ts'
 import { ReadinessMonitor } from './readiness/readiness-monitor.ts'
 import { Registration } from './registration.ts'
@@ -57,6 +57,8 @@ import { hasOnlyCopyOfHolds, lostHoldsBatch } from './snapshots/lost-holds.ts'
 import type { DataDirectory } from './storage/data-directory.ts'
 import type { DiskSpace } from './storage/disk-space.ts'
 import type { Voter } from './storage/identity.ts'
+import { Raise } from './upgrade/raise.ts'
+import { UpgradeCheck } from './upgrade/upgrade-check.ts'
 
 export interface ClusterMembershipOptions
   extends Pick<ReconcilerOptions, 'schemas' | 'traffic' | 'remoteReader'> {
@@ -115,6 +117,7 @@ export class ClusterMembership {
   readonly storageHealth: StorageHealth
   readonly #options: ClusterMembershipOptions
   readonly #registration: Registration
+  readonly #raise: Raise
   readonly #quorum: ClusterQuorum
   readonly #broadcast: LeadershipBroadcast
   readonly #hungDisk: HungDisk
@@ -139,21 +142,24 @@ export class ClusterMembership {
     // Joining the cluster.
     const admission = new Admission({
       nodeId, world, dataDirectory, network, image, replica, peers, calls, join, onEvent, onRetired,
+      onVersionRefused: (peer) => this.#raise.versionRefused(peer),
     })
     this.introductions = new Introductions({ clock, dataDirectory, network, peers, join })
     const registration = new Registration({
-      world, settings, dataDirectory, features, clusterLog, commands, image, admission, peers, onEvent,
-      onRetired,
+      world, settings, dataDirectory, features, clusterLog, commands, admission, peers, onEvent, onRetired,
     })
     const finalization = new Finalization({
       clock, settings, image, features, peers, calls, commands, registration, onEvent,
+    })
+    this.#raise = new Raise({
+      world, dataDirectory, image, features, finalization, reconnect: () => this.brokersChanged(), onEvent,
     })
 
     // Serving the other brokers while this one is the active controller.
     const quorum = new ClusterQuorum({ nodeId, clock, clusterLog, calls, image, peers, dataDirectory, onEvent })
     serveControllerCalls(calls, { image, clusterLog, quorum, membership: this })
     new AdmissionDesk({
-      world, dataDirectory, image, clusterLog, quorum, finalization, peers, calls, onEvent,
+      world, dataDirectory, image, clusterLog, quorum, peers, calls, onEvent,
     })
 
     // The replicas on this broker, and their leadership.
@@ -229,17 +235,19 @@ export class ClusterMembership {
   }
 
   /**
-   * Listens for other brokers and registers this one under the address that is advertised to clients. Waits
-   * for as long as no controller can be reached.
+   * Listens for other brokers, registers this one under the address that is advertised to clients, and raises older
+   * data. Waits for as long as no controller can be reached.
    * @throws DataFolderRefused when the directory belongs to another cluster, or when this broker was removed
    *   from it; Faulted
    */
   async join(endpoints: readonly Listener[], peerPort: PeerPort): Promise<void> {
-    await this.peers.listen(peerPort)
-    this.brokersChanged()
-    await this.#registration.register(endpoints)
-    await this.#options.clusterLog.replica.whenVerified()
-    this.peers.imageCaughtUp()
+    await this.#raise.after(async () => {
+      await this.peers.listen(peerPort)
+      this.brokersChanged()
+      await this.#registration.register(endpoints)
+      await this.#options.clusterLog.replica.whenVerified()
+      this.peers.imageCaughtUp()
+    })
     await this.admission.completeRollback()
   }
 
@@ -271,6 +279,12 @@ export class ClusterMembership {
     if (namedControllers(image).includes(nodeId)) this.#quorum.awaitVote()
     this.#quorum.wake()
     this.balancer.wake()
+  }
+
+  /** Called when an attempt to connect to broker `id` has ended. */
+  dialed(id: number, outcome: DialOutcome): void {
+    if (outcome === 'versionRefused') this.#raise.versionRefused(`broker ${id}`)
+    else this.admission.dialed(outcome)
   }
 
   /** Called when this broker and broker `id` are connected in both directions. */
@@ -356,6 +370,7 @@ export class ClusterMembership {
     this.balancer.close()
     this.#scope.cancel()
     this.#registration.close()
+    this.#raise.close()
     this.admission.close()
     this.introductions.close()
     this.#quorum.close()

@@ -252,7 +252,7 @@ export class LocalBroker implements Broker {
         broker?.agreedClock.peerConnected(id)
         broker?.membership.peerConnected(id)
       },
-      onDialed: (outcome) => broker?.membership.admission.dialed(outcome),
+      onDialed: (id, outcome) => broker?.membership.dialed(id, outcome),
       onUnknownSender: (id) => broker?.membership.introductions.unknownSender(id),
       onRefusedByCaller: (address) => broker?.membership.admission.refusedByCaller(address),
     })

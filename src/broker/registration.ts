@@ -6,8 +6,6 @@ import { type Listener, primaryOf } from '../config/listeners.ts'
 import type { Settings } from '../config/settings.ts'
 import { TaskScope } from '../io/task-scope.ts'
 import type { World } from '../io/world.ts'
-import { isEnabled } from '../machines/cluster/features.ts'
-import type { ClusterState } from '../machines/cluster/state.ts'
 import type { Admission } from './admission/admission.ts'
 import type { ClusterPeers } from './cluster/cluster-peers.ts'
 import type { ClusterLog } from './controller/cluster-log.ts'
@@ -24,7 +22,6 @@ export interface RegistrationOptions {
   readonly features: Pick<FeatureLevels, 'maxLevel'>
   readonly clusterLog: Pick<ClusterLog, 'replica'>
   readonly commands: Pick<Commands, 'execute'>
-  readonly image: Readonly<ClusterState>
   readonly admission: Pick<Admission, 'guard' | 'dialed'>
   readonly peers: Pick<ClusterPeers, 'address' | 'describeMissingController' | 'reconnect'>
   readonly onEvent: (event: BrokerEvent) => void
@@ -113,8 +110,8 @@ export class Registration {
    * Increments the disk epoch, so that any earlier copy of the data directory is recognized. Returns whether it did.
    */
   async #advanceDiskEpoch(): Promise<boolean> {
-    const { dataDirectory, image, peers } = this.#options
-    if (peers.address === null || !isEnabled(image, 'diskEpochs')) return false
+    const { dataDirectory, peers } = this.#options
+    if (peers.address === null) return false
     try {
       await dataDirectory.storeIdentity({ diskEpoch: dataDirectory.identity.diskEpoch + 1 })
       return true

@@ -64,8 +64,8 @@ class AdmissionCall implements ChannelOwner {
     else this.#responseReceived(new Reader(head), this.#version)
   }
 
-  channelClosed(reason: string): void {
-    this.#resolve(this.#response ?? new Faulted('net', reason))
+  channelClosed(reason: string, fault: Faulted | null): void {
+    this.#resolve(this.#response ?? fault ?? new Faulted('net', reason))
   }
 
   #continueHandshake(head: Buffer): void {

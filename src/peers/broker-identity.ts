@@ -23,6 +23,9 @@ export class HandshakeRefused extends Faulted {
   }
 }
 
+export const isVersionRefusal = (error: unknown): boolean =>
+  error instanceof HandshakeRefused && error.reason === 'version'
+
 export interface BrokerIdentity {
   readonly nodeId: number
   /** Differs for each run of the broker (peer-runs.ts). Empty or absent for an earlier release. */

@@ -8,6 +8,8 @@ export type DialOutcome =
   | 'diskRefused'
   /** The peer is connected to a different process with this broker's id, which is alive. */
   | 'duplicate'
+  /** Either broker has refused the other's protocol version or feature level. */
+  | 'versionRefused'
   /** The connection was established, and the handshake has timed out. */
   | 'silent'
   /** There was no connection, or it has ended for any other reason. */

@@ -117,7 +117,7 @@ export class Dialer {
       )
     }
     if (version < peerVersions[0] || version > peerVersions[1]) throw wrongVersion(version, version)
-    const identity = identityOf(welcome, version)
+    const identity = identityOf(welcome)
     this.#local.check(identity, this.#kind)
     return { identity, kind: this.#kind, version, frameBytesMax, address: null, acceptsForwarded }
   }
@@ -173,7 +173,7 @@ export class Acceptor {
           'check the addresses in --voters',
       )
     }
-    const peer = identityOf(hello, version)
+    const peer = identityOf(hello)
     const { frameBytesMax, host, port } = hello
     const address = host === null ? null : { host, port }
     this.caller = { identity: peer, address }
@@ -204,11 +204,9 @@ export class Acceptor {
   }
 }
 
-/** Copies the identity. Older releases send no feature levels, so the protocol version stands in for them. */
-function identityOf(sent: BrokerIdentity, version: number): BrokerIdentity {
-  const { nodeId, clusterId, diskId, diskEpoch, recoveries, recoveryId, runId = '' } = sent
-  const levels = { level: sent.level || version, maxLevel: sent.maxLevel || version }
-  return { nodeId, clusterId, diskId, diskEpoch, recoveries, recoveryId, runId, ...levels }
+function identityOf(sent: BrokerIdentity): BrokerIdentity {
+  const { nodeId, clusterId, diskId, diskEpoch, recoveries, recoveryId, runId = '', level, maxLevel } = sent
+  return { nodeId, clusterId, diskId, diskEpoch, recoveries, recoveryId, runId, level, maxLevel }
 }
 
 export function refusalFrame({ reason }: HandshakeRefused): Frame {

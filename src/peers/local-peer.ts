@@ -12,12 +12,12 @@ import type { RunStanding } from './peer-runs.ts'
 
 /** The feature levels of this broker (machines/cluster/features.ts). */
 export interface LocalLevels {
-  /** The cluster's level: nothing above it is written. */
+  /** The cluster's level, or the one to which it is about to be raised. A broker must support it to join. */
   readonly level: number
   /** The highest level that this broker supports. */
   readonly maxLevel: number
-  /** The level that a broker must support to read what the cluster has written. */
-  readonly requiredLevel: number
+  /** False while this broker's data is new, or has yet to be raised to `level` (broker/upgrade/raise.ts). */
+  readonly isRaised: boolean
 }
 
 /** The data directory, whose identity changes when the broker joins a cluster and when it starts. */
@@ -111,17 +111,25 @@ export class LocalPeer {
       )
     }
     knownPeers.checkCluster(peer, this.identity)
+    this.#checkLevels(peer)
     if (kind !== 'admission') knownPeers.checkDisk(peer, this.identity)
-    const { requiredLevel } = this.#options.levels
-    if (peer.maxLevel >= requiredLevel) return
-    const stopAll =
-      peer.maxLevel < 3
-        ? '. There is no rolling upgrade from its release: stop all brokers, and start them with this one (docs/upgrades.md)'
-        : ''
-    throw new HandshakeRefused(
-      'version',
-      `it supports feature levels up to ${peer.maxLevel}, and this cluster requires level ${requiredLevel}: upgrade that broker${stopAll}`,
-    )
+  }
+
+  #checkLevels(peer: BrokerIdentity): void {
+    const { level, isRaised } = this.#options.levels
+    if (peer.maxLevel < level) {
+      throw new HandshakeRefused(
+        'version',
+        `it supports feature levels up to ${peer.maxLevel}, and this cluster requires level ${level}: upgrade that broker`,
+      )
+    }
+    // In a raised cluster, a lower level only means that the peer has yet to catch up with the metadata.
+    if (!isRaised && peer.clusterId !== '' && peer.level < level) {
+      throw new HandshakeRefused(
+        'version',
+        `its cluster is at feature level ${peer.level}, and this release requires level ${level}`,
+      )
+    }
   }
 
   /** The key for the proofs of a handshake; null without a secret. */

@@ -12,7 +12,13 @@
 import type { EventLimiter } from '../io/event-limiter.ts'
 import type { World } from '../io/world.ts'
 import type { BrokerHeartbeat, PeerMessage } from '../replica/outbox.ts'
-import { type ConnectionKind, HandshakeRefused, isSameAddress, type PeerAddress } from './broker-identity.ts'
+import {
+  type ConnectionKind,
+  HandshakeRefused,
+  isSameAddress,
+  isVersionRefusal,
+  type PeerAddress,
+} from './broker-identity.ts'
 import type { DialOutcome } from './dial-outcome.ts'
 import { ForwardedConnections } from './forwarded-connections.ts'
 import type { HandshakeResult } from './handshake.ts'
@@ -308,6 +314,7 @@ export class PeerConnections implements OutboundConnectionOwner {
 }
 
 function outcomeOf({ fault, isSilent }: ClosedConnection): DialOutcome {
+  if (isVersionRefusal(fault)) return 'versionRefused'
   const refusal = fault instanceof HandshakeRefused && fault.isByPeer ? fault.reason : null
   if (refusal === 'disk') return 'diskRefused'
   if (refusal === 'duplicate') return 'duplicate'

@@ -113,7 +113,7 @@ export class Node {
           ...options.standing,
         },
       },
-      levels: { level: maxLevel, maxLevel, requiredLevel: 1 },
+      levels: { level: maxLevel, maxLevel, isRaised: true },
       secret: secret === undefined ? null : { key: Buffer.from(secret) },
       settings: { ...peerSettings, ...options.settings },
       inbox: options.inbox ?? {

@@ -62,8 +62,6 @@ export interface Features {
   readonly expiry: ExpiryPlan
   /** The brokers begin as the previous release; see upgrades.ts. */
   readonly startsAtPreviousLevel: boolean
-  /** The level at which it starts then. By default that depends on the seed. */
-  readonly previousLevel?: number
   /** Each broker has a rack of its own, and so have the consumers that use the client library; see racks.ts. */
   readonly hasRacks: boolean
   /** A client compares a fetch session with full fetches. */

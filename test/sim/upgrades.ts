@@ -1,8 +1,8 @@
 /**
- * A cluster that is founded below the newest feature level, upgraded broker by broker, and finalized midway. An
- * earlier release is played by this code with the knob `featureLevelMax`.
+ * A cluster that is founded below the newest feature level, upgraded broker by broker, and finalized midway. The
+ * previous release is played by this code with the knob `featureLevelMax`.
  */
-import { newestLevel, oldestPeerLevel } from '../../src/machines/cluster/features.ts'
+import { baseLevel, newestLevel } from '../../src/machines/cluster/features.ts'
 import { ApiVersions } from '../../src/protocol/apis/api-versions.ts'
 import { levelFeatureName, UpdateFeatures } from '../../src/protocol/apis/update-features.ts'
 import type { Machine } from '../support/machine.ts'
@@ -28,13 +28,7 @@ export class Upgrades {
   /** Takes effect at the next start. No operator rolls a broker back after asking for the new level. */
   install(machine: Machine, release: 'previous' | 'newest'): void {
     if (release === 'newest') machine.featureLevelMax = newestLevel
-    else if (!this.#hasBegunToFinalize) machine.featureLevelMax = this.#earlierLevel
-  }
-
-  /** Successive seeds go through the levels from which a rolling upgrade is possible, unless the plan names one. */
-  get #earlierLevel(): number {
-    const { seed, previousLevel } = this.#context.plan
-    return previousLevel ?? oldestPeerLevel + (seed % (newestLevel - oldestPeerLevel))
+    else if (!this.#hasBegunToFinalize) machine.featureLevelMax = baseLevel
   }
 
   /** Tries for a while, because every broker must take part. */

@@ -51,7 +51,7 @@ t.test(
   { skip: previousRelease.skip },
   async (t) => {
     const [current, previous] = [await machineOf(root), await machineOf(previousRelease.directory)]
-    for (let level = current.oldestPeerLevel; level <= previous.newestLevel; level++) {
+    for (let level = current.baseLevel; level <= previous.newestLevel; level++) {
       const storedBy = (machine: Machine): string[] =>
         storedRows.flatMap((config) =>
           valuesOf(config.row)

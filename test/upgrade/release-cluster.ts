@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { Client, KafkaError } from '../../client/client.ts'
-import { oldestPeerLevel } from '../../src/machines/cluster/features.ts'
+import { baseLevel } from '../../src/machines/cluster/features.ts'
 import { notInstalled } from '../install/cache.ts'
 import type { BrokerProcess, Settings } from '../support/broker-process.ts'
 import { ProcessCluster } from '../support/process-cluster.ts'
@@ -24,7 +24,7 @@ export const builds = {
 }
 /** The releases that can share a cluster with this build. */
 export const peerReleases = releases
-  .filter(({ level }) => level >= oldestPeerLevel)
+  .filter(({ level }) => level >= baseLevel)
   .map(({ commit, level }) => ({ name: commit, build: executableOf(commit), level }))
 export const missingBuilds = (...needed: string[]): string | false =>
   !needed.every(existsSync) && notInstalled('the earlier releases')

@@ -16,13 +16,13 @@ import type { BrokerEvent } from '../../base/event.ts'
 import { uuidOf } from '../../base/uuid.ts'
 import type { World } from '../../io/world.ts'
 import { checkNotRetired, isOutdated } from '../../machines/cluster/brokers.ts'
+import { baseLevel } from '../../machines/cluster/features.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { admissionOutcomes, peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { ClusterPeers } from '../cluster/cluster-peers.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { ClusterLog } from '../controller/cluster-log.ts'
 import type { ClusterQuorum } from '../controller/cluster-quorum.ts'
-import type { Finalization } from '../features/finalization.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
 
 export type AdmissionRequest = ReturnType<typeof peerCalls.admit.decodeRequest>
@@ -38,7 +38,6 @@ export interface AdmissionDeskOptions {
   readonly image: Readonly<ClusterState>
   readonly clusterLog: ClusterLog
   readonly quorum: Pick<ClusterQuorum, 'demote'>
-  readonly finalization: Pick<Finalization, 'finalizeForReplicas'>
   readonly peers: Pick<ClusterPeers, 'isAlive' | 'runOf' | 'addresses'>
   readonly calls: Pick<PeerCalls, 'serve'>
   readonly onEvent: (event: BrokerEvent) => void
@@ -107,10 +106,12 @@ export class AdmissionDesk {
     return reply
   }
 
-  /** Checks that `disk` may take the place of the registered one, and finalizes the level for that. @throws Refused */
+  /** Checks that `disk` may take the place of the registered one. @throws Refused */
   async #prepareReplacement(disk: Disk, id: number, runId: string | null): Promise<void> {
-    const { clusterLog, finalization, peers } = this.#options
+    const { clusterLog, image, peers } = this.#options
     await clusterLog.replica.confirmLeadership()
+    if (image.finalizedLevel < baseLevel)
+      throw new Refused('NOT_CONTROLLER', `the cluster has yet to be raised to feature level ${baseLevel}`)
     if (!clusterLog.executor.isReady || !this.#needsNewDisk(disk, id))
       throw new Refused('NOT_CONTROLLER', 'its registration has changed meanwhile')
     if (peers.isAlive(id) && peers.runOf(id) !== runId) {
@@ -119,7 +120,6 @@ export class AdmissionDesk {
         `a broker with id ${id} is running: stop that one, or give this one a different id`,
       )
     }
-    await finalization.finalizeForReplicas()
   }
 
   #report(id: number, disk: string, { lostReplicas }: Pick<NewDisk, 'lostReplicas'>): void {

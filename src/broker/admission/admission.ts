@@ -13,6 +13,7 @@ import { TaskScope } from '../../io/task-scope.ts'
 import type { World } from '../../io/world.ts'
 import { completeRollback } from '../../machines/cluster/replaced-disks.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
+import { isVersionRefusal } from '../../peers/broker-identity.ts'
 import type { DialOutcome } from '../../peers/dial-outcome.ts'
 import type { PeerNetwork } from '../../peers/peer-network.ts'
 import { UnsupportedCall } from '../../peers/unsupported-call.ts'
@@ -43,6 +44,8 @@ export interface AdmissionOptions extends Surveyed {
   /** The addresses of `--join`. */
   readonly join: readonly Address[]
   readonly onEvent: (event: BrokerEvent) => void
+  /** See `Raise.versionRefused`. */
+  readonly onVersionRefused: (peer: string) => void
   /** Called when a broker that is serving has to stop. */
   readonly onRetired: () => void
 }
@@ -294,6 +297,7 @@ export class Admission {
       )
     } catch (error) {
       if (!(error instanceof Refused || error instanceof Faulted)) throw error
+      if (isVersionRefusal(error)) this.#options.onVersionRefused(`the broker at ${formatHostPort(address)}`)
       const isUnsupported = error instanceof Refused && error.detail === new UnsupportedCall(call.kind).detail
       if (isUnsupported && fallback !== undefined) return await fallback()
       const isRemoved =

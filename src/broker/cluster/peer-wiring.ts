@@ -72,7 +72,7 @@ interface PeerWiring {
   /** Callbacks into parts of the broker that are created after the network. */
   readonly hasController: () => boolean
   readonly onConnected: (id: number) => void
-  readonly onDialed: (outcome: DialOutcome) => void
+  readonly onDialed: (id: number, outcome: DialOutcome) => void
   readonly onUnknownSender: (id: number) => void
   readonly onRefusedByCaller: (address: Address) => void
 }
@@ -106,7 +106,7 @@ export function createPeerNetwork(wiring: PeerWiring): PeerNetwork | null {
     onUnknownSender,
     onDialed: (id, outcome) => {
       founding.dialed(id, outcome)
-      onDialed(outcome)
+      onDialed(id, outcome)
     },
     onRefusedByCaller: (id, address) => {
       founding.refusedByCaller(id)

@@ -5,16 +5,16 @@
 import { Faulted } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Settings } from '../../config/settings.ts'
-import { newestLevel, oldestPeerLevel } from '../../machines/cluster/features.ts'
+import { baseLevel, newestLevel } from '../../machines/cluster/features.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import type { LocalLevels } from '../../peers/local-peer.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
-import { unrecordedLevel } from '../storage/identity.ts'
+import { startInventory } from '../upgrade/old-directories.ts'
 
 export interface FeatureLevelsOptions {
   readonly image: Readonly<ClusterState>
   readonly settings: Settings
-  readonly dataDirectory: Pick<DataDirectory, 'identity' | 'setFeatureLevel'>
+  readonly dataDirectory: Pick<DataDirectory, 'identity' | 'standings' | 'setFeatureLevel'>
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -29,16 +29,22 @@ export class FeatureLevels implements LocalLevels {
   }
 
   get level(): number {
-    return this.#options.image.finalizedLevel || unrecordedLevel
+    return Math.max(this.#options.image.finalizedLevel, baseLevel)
   }
 
-  get requiredLevel(): number {
-    return Math.max(this.level, Math.min(oldestPeerLevel, this.maxLevel))
+  /**
+   * The image decides, because a directory records a level before its cluster does. Only an image that has no level
+   * defers to the directory: it may be one that has yet to be copied, or to be replayed after a crash.
+   */
+  get isRaised(): boolean {
+    const { image, dataDirectory } = this.#options
+    return (image.finalizedLevel || dataDirectory.identity.featureLevel) >= baseLevel
   }
 
   /** Makes releases that do not support `level` refuse the data directory. @throws Faulted */
   async fence(level: number): Promise<void> {
     const { dataDirectory } = this.#options
+    await startInventory(dataDirectory)
     await dataDirectory.setFeatureLevel(Math.max(level, dataDirectory.identity.featureLevel))
   }
 
@@ -48,7 +54,7 @@ export class FeatureLevels implements LocalLevels {
    */
   async levelChanged(): Promise<void> {
     const { dataDirectory, onEvent } = this.#options
-    if (this.requiredLevel > dataDirectory.identity.featureLevel) await this.#store(this.requiredLevel)
+    if (this.level > dataDirectory.identity.featureLevel) await this.#store(this.level)
     const { level, maxLevel } = this
     const isFirst = this.#reportedLevel === 0
     if (level === this.#reportedLevel) return

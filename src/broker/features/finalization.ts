@@ -27,7 +27,7 @@ export interface FinalizationOptions {
   readonly clock: Pick<Clock, 'monotonic'>
   readonly settings: Settings
   readonly image: Readonly<ClusterState>
-  readonly features: Pick<FeatureLevels, 'level' | 'maxLevel' | 'fence'>
+  readonly features: Pick<FeatureLevels, 'maxLevel' | 'fence'>
   readonly peers: Pick<ClusterPeers, 'isAlive' | 'absence'>
   readonly calls: PeerCalls
   readonly commands: Pick<Commands, 'execute' | 'catchUp'>
@@ -109,8 +109,8 @@ export class Finalization {
     register: typeof peerCalls.registerLevel,
     mayBeAbsent: (broker: RegisteredBroker) => boolean,
   ): Promise<boolean> {
-    const { image, calls, commands, features } = this.#options
-    if (level === features.level) return false
+    const { image, calls, commands } = this.#options
+    if (level === image.finalizedLevel) return false
     const absent = [...image.brokers.values()].filter(mayBeAbsent).map(({ id }) => id)
     await this.#onEveryBroker(level, absent, (id) => calls.call(id, register, {}))
     await commands.execute({ type: 'finalizeLevel', level, absent, validateOnly: true })

@@ -36,8 +36,8 @@ import { directoryOf } from '../partitions/partition-table.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
 import { type OpenAttempt, planOpen } from '../storage/standing.ts'
+import { isUnfinishedCopy, UnfinishedCopy } from '../upgrade/earlier-copies.ts'
 import { DoubtfulTailKeeper } from './doubtful-tail-keeper.ts'
-import { isUnfinishedCopy, UnfinishedCopy } from './earlier-copies.ts'
 import { keepTail, type StoredReplica, setAsideDiverged } from './lost-histories.ts'
 import { checkAcceptable, describeLoss } from './only-replica-loss.ts'
 import { type LogCopy, withoutLog } from './stranded-quorum.ts'
@@ -75,7 +75,7 @@ export interface ReplicaOptions {
   readonly founders: readonly number[]
   /** The voters with which the quorum starts over when an operator discards its log. */
   readonly members: readonly number[]
-  /** False for a replica that was added later. See earlier-copies.ts. */
+  /** False for a replica that was added later. See upgrade/earlier-copies.ts. */
   readonly isFounder: boolean
   /** See `FoundFiles`. */
   readonly isOrphaned?: boolean

@@ -18,7 +18,7 @@ import { membershipsIn } from '../../replica/log-summary.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { DamageExtent, Partition } from '../partitions/partition.ts'
 import { damageOf, ReplicaRepair } from '../repair/replica-repair.ts'
-import { UnfinishedCopy } from './earlier-copies.ts'
+import { UnfinishedCopy } from '../upgrade/earlier-copies.ts'
 import {
   canBeSpared,
   type Facts,

@@ -5,7 +5,6 @@ import { incarnationOf, memberOf, memberOn } from '../../base/member.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import type { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
 import { type ClusterState, historyOf } from '../../machines/cluster/state.ts'
 import { clusterLogName } from '../partitions/internal-topics.ts'
 import { directoryOf, keyOf, parseDirectory, type ReplicaDirectory } from '../partitions/partition-table.ts'
@@ -134,8 +133,7 @@ export class ReplicaDirectories {
         placed.set(directoryOf(keyOf(topic.id, index), incarnationOf(member)), members.length > 1)
       }
     }
-    // An incomplete inventory counts as lost only with a finalized feature level: earlier releases keep no inventory.
-    const wasLost = !standings.isComplete && isEnabled(image, 'finalizedLevels')
+    const wasLost = !standings.isComplete
     await standings.reconcile(placed, wasLost)
     if (!wasLost) return
     onEvent({

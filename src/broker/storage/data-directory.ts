@@ -143,7 +143,6 @@ export class DataDirectory {
       disk.mkdir(`${path}/deleted`)
       makePrivate(disk, path, isBrokerEntry)
       const directory = new DataDirectory(world, path, lock, identity, standings, freshUuid())
-      await directory.#migrateForgotten()
       standings.removePlaceholders(names)
       directory.#stopPrefetch = prefetchPartitions(world.threads, partitions)
       return directory
@@ -151,20 +150,6 @@ export class DataDirectory {
       lock.release()
       throw error
     }
-  }
-
-  /** Migrates forgotten/, where earlier releases keep a file for each replica under repair. @throws Faulted */
-  async #migrateForgotten(): Promise<void> {
-    const path = `${this.path}/forgotten`
-    if (this.#disk.stat(path) === null) return
-    for (const name of this.#disk.list(path).filter((file) => !file.endsWith('.tmp'))) {
-      // The file holds 'new' when the directory is that of the replacement, and else 'damaged'.
-      if (this.#disk.stat(`${path}/${name}`)?.size === 'new'.length)
-        await this.standings.change(name, { type: 'migrated' })
-      else await this.quarantine(name, this.#world.clock.now())
-    }
-    await this.#disk.removeFolder(path)
-    await this.#disk.syncFolder(this.path)
   }
 
   get identity(): DirectoryIdentity {

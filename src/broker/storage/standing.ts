@@ -31,7 +31,7 @@ export type StandingKind =
   | { readonly kind: 'outdated'; readonly wasStandIn: boolean }
   /** It was deleted here, and only restored metadata can place it again. It must not start empty. */
   | { readonly kind: 'retired' }
-  /** A release without incarnations has let it start empty, in a repair or after a loss (replicas/earlier-copies.ts). */
+  /** A release without incarnations has let it start empty, in a repair or after a loss (upgrade/earlier-copies.ts). */
   | { readonly kind: 'earlierCopy'; readonly cause: 'rejoin' | 'lost' }
 
 export type StandingChange =

@@ -116,9 +116,6 @@ export const baseLevel = 9
 
 export const newestLevel = 10
 
-/** The lowest level of a release that can be a peer of this one. Data directories of older releases still open. */
-export const oldestPeerLevel = 3
-
 export function isEnabled(state: Readonly<ClusterState>, feature: Feature): boolean {
   return state.finalizedLevel >= featureLevels[feature]
 }

@@ -18,7 +18,7 @@ export const prefixBytes = 16
 /**
  * The first and the last version of this protocol that the release supports. Layouts have the same versions.
  */
-export const peerVersions = [1, 4] as const
+export const peerVersions = [4, 4] as const
 
 /** The feature level from which a connection that nothing depends on is pinged only rarely (peers/peer-watch.ts). */
 export const quietConnectionsLevel = 6

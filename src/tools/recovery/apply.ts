@@ -5,11 +5,12 @@ import { clusterLogName, hasMachine } from '../../broker/partitions/internal-top
 import { directoryOf, keyOf, parseDirectory } from '../../broker/partitions/partition-table.ts'
 import { lostHoldsBatch } from '../../broker/snapshots/lost-holds.ts'
 import { keptCopiesIn, keptPath } from '../../broker/storage/kept-copies.ts'
+import { startInventory } from '../../broker/upgrade/old-directories.ts'
 import { ChangeBatch } from '../../executor/change-batch.ts'
 import type { Log } from '../../log/log.ts'
 import { salvageLog } from '../../log/recovery/salvage.ts'
 import { type ClusterChange, clusterChanges } from '../../machines/cluster/changes.ts'
-import { featureLevels } from '../../machines/cluster/features.ts'
+import { baseLevel } from '../../machines/cluster/features.ts'
 import { lostDiskId } from '../../machines/cluster/placement.ts'
 import { nextProducerIdRange } from '../../machines/cluster/producer-id-ranges.ts'
 import { type ClusterState, historyOf, placementOf, type Topic } from '../../machines/cluster/state.ts'
@@ -38,7 +39,8 @@ export async function applyRecovery(broker: StoppedBroker, plan: RecoveryPlan): 
       ? []
       : [{ ...partition, member, name: directoryOf(partition.name, incarnationOf(member)) }]
   })
-  await directory.setFeatureLevel(Math.max(directory.identity.featureLevel, featureLevels.incarnations))
+  await startInventory(directory)
+  await directory.setFeatureLevel(Math.max(directory.identity.featureLevel, baseLevel))
   // Set orphans aside: with the new revisions, the next start would mistake them for released replicas and delete them.
   const isOrphan = (name: string): boolean =>
     plan.orphans.some((one) => one.nodeId === nodeId && one.name === name)
@@ -132,7 +134,7 @@ async function forcePartition(
   }
   await force(broker, name, { member, revision: plan.revision }, (log) => {
     if (log.end < nextOffset) log.append(emptyBatch(log.end, nextOffset, log.lastEpoch))
-    if (directory.identity.featureLevel < featureLevels.snapshotNames || !losesHolds(plan, partition)) return
+    if (!losesHolds(plan, partition)) return
     const catalog = lostHoldsBatch()
     stamp(catalog, 0, { baseOffset: log.end, leaderEpoch: log.lastEpoch })
     log.append(catalog)
@@ -203,7 +205,7 @@ function changesOf(state: ClusterState, plan: RecoveryPlan): ClusterChange[] {
     return known && { ...(fork ? withoutAddresses(known) : known), formerDisks: [], disowned: [] }
   }
   const changes: ClusterChange[] = [
-    { type: 'levelFinalized', level: Math.max(state.finalizedLevel, featureLevels.incarnations) },
+    { type: 'levelFinalized', level: Math.max(state.finalizedLevel, baseLevel) },
     { type: 'producerIdsAllocated', next: nextProducerIdRange(state) },
   ]
   // Register each survivor's current disk again, because the lost part of the metadata log may have recorded it.

@@ -219,7 +219,7 @@ function lossOf(
   if (best.isPartial) return 'tail'
   const { voters, outgoing } = best.membership ?? { voters: founders, outgoing: [] }
   // Do not count a copy that may only share a voter's id: below feature level 4, a new replica has the id of any
-  // earlier one on its broker (replicas/earlier-copies.ts).
+  // earlier one on its broker (upgrade/earlier-copies.ts).
   const mayBeOther = ({ member, endPosition }: Copy): boolean =>
     incarnationOf(member) === 0 && !kept.includes(member) && (endPosition === 0 || adding.includes(member))
   const present = (set: readonly number[]): Copy[] =>

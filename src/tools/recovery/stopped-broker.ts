@@ -7,6 +7,7 @@ import { DoubtfulTailKeeper } from '../../broker/replicas/doubtful-tail-keeper.t
 import { DataDirectory } from '../../broker/storage/data-directory.ts'
 import { checkStartable } from '../../broker/storage/fence.ts'
 import { DataFolderRefused, readIdentity } from '../../broker/storage/identity.ts'
+import { migrateForgotten } from '../../broker/upgrade/old-directories.ts'
 import { Settings } from '../../config/settings.ts'
 import { type TopicSettings, topicSettings } from '../../config/topic-settings.ts'
 import { readChanges } from '../../executor/replay.ts'
@@ -49,6 +50,7 @@ export class StoppedBroker {
     const { disk } = world
     const files = new FilePool({ disk, openMax: openFilesMax })
     try {
+      await migrateForgotten(world, directory)
       return new StoppedBroker(world, directory, files, await WalFiles.open({ disk, files, dataDir: path }))
     } catch (error) {
       directory.close()

@@ -36,7 +36,6 @@ t.test(
       dataDirectory: { identity: { clusterId: 'cluster', recoveries: 0, voters: [{ id: 2 }] } },
       image,
       clusterLog: { executor: { isReady: true, execute }, replica: { confirmLeadership: async () => {} } },
-      finalization: { finalizeForReplicas: async () => {} },
       quorum: { demote: (_id: number, replace: () => unknown) => replace() },
       peers: { isAlive: () => false, addresses: () => [] },
       calls: { serve: (_: unknown, admit: Admit) => served.push(admit) },

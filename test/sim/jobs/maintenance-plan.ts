@@ -12,8 +12,6 @@ import type { MaintenancePlan } from './maintenance.ts'
 const brokers = [1, 2, 3]
 /** Each step begins when the cluster has recovered from the one before it. */
 const stepMs = 900
-/** Dead letters from the broker exist from this level on. */
-const queuesLevel = 5
 
 /** Replaces the cluster, the clients and the faults of a plan. */
 export function withMaintenance(plan: Plan, changes: Partial<MaintenancePlan> = {}): Plan {
@@ -22,8 +20,7 @@ export function withMaintenance(plan: Plan, changes: Partial<MaintenancePlan> = 
   const isUpgrade = seed % 3 === 2
   const maintenance = {
     concurrency: pick([1, 2, 4], random),
-    // Without leases, a crash uses the attempts of healthy jobs.
-    hasCrashingJob: random.chance(0.6) && !isUpgrade,
+    hasCrashingJob: random.chance(0.6),
     hasOwnDeadLetters: random.chance(0.5),
     replacedEveryMs: pick([Infinity, 3000], random),
     ...changes,
@@ -31,7 +28,7 @@ export function withMaintenance(plan: Plan, changes: Partial<MaintenancePlan> = 
   const queue: QueuePlan = {
     workers: 3,
     partitions: pick([1, 3], random),
-    deliveryLimit: isUpgrade ? 10 : pick([2, 3], random),
+    deliveryLimit: pick([2, 3], random),
     isReadCommitted: false,
     hazards: [],
     replicas: brokers.length,
@@ -44,7 +41,6 @@ export function withMaintenance(plan: Plan, changes: Partial<MaintenancePlan> = 
     ...noFeatures,
     queue,
     startsAtPreviousLevel: isUpgrade,
-    previousLevel: queuesLevel,
     durationMs: (faults.at(-1)?.atMs ?? 0) + stepMs,
     topics: [{ name: 't0', partitions: 1, replicas: brokers.length, configs: {} }],
     net: { ...drawn.net, chunkBytesMax: 65_536, bytesPerMs: 1_000_000 },

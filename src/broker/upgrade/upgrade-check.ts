@@ -8,8 +8,8 @@ import { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
-import type { HostedPartitions } from './hosted-partitions.ts'
-import type { Partition } from './partition.ts'
+import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
+import type { Partition } from '../partitions/partition.ts'
 
 export interface UpgradeCheckOptions {
   readonly nodeId: number
