@@ -10,7 +10,10 @@ const marks = [
   { bytes: Buffer.from([0xfe, 0xff]), encoding: 'utf-16be' },
 ] as const
 
-/** Removes a byte-order mark, and converts UTF-16 to UTF-8. Other bytes are left as they are. */
+/**
+ * Removes a byte-order mark, and converts UTF-16 to UTF-8. Other bytes are left as they are.
+ * @throws TypeError ERR_ENCODING_INVALID_ENCODED_DATA for invalid UTF-16
+ */
 export async function* toUtf8(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void, void> {
   let head: Buffer | null = Buffer.alloc(0)
   let decoder: TextDecoder | null = null
@@ -20,7 +23,8 @@ export async function* toUtf8(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buf
       head = Buffer.concat([head, chunk])
       if (isStartOfMark(head)) continue
       const mark = markOf(head)
-      if (mark !== undefined && mark.encoding !== 'utf-8') decoder = new TextDecoder(mark.encoding)
+      if (mark !== undefined && mark.encoding !== 'utf-8')
+        decoder = new TextDecoder(mark.encoding, { fatal: true })
       bytes = head.subarray(mark?.bytes.length ?? 0)
       head = null
     }

@@ -33,7 +33,7 @@ export class InvalidRecord extends Error {
 }
 
 /** JSON with its numbers marked. A list or object of a text stays a span unless the notation looks into it. */
-export type Written = Json | JsonSpan | WrittenObject
+export type Written = Json | JsonSpan | WrittenObject | readonly Written[]
 type WrittenObject = { readonly [name: string]: Written }
 
 /** Parses a span unless it is a list or an object. */
@@ -52,8 +52,14 @@ export const headersMax = 100_000
  * @throws InvalidRecord if the JSON text of the object has more than `headersMax` properties
  */
 export function objectOf(json: Written | undefined, path?: string): WrittenObject | null {
+  const entries = entriesOf(json, path)
+  return entries === null ? null : Object.fromEntries(entries)
+}
+
+/** Like `objectOf`, but returns the members in the order of their text, and with repeated names. */
+export function entriesOf(json: Written | undefined, path?: string): [string, Written][] | null {
   if (!(json instanceof JsonSpan))
-    return typeof json === 'object' && !Array.isArray(json) ? (json as WrittenObject | null) : null
+    return typeof json === 'object' && json !== null && !Array.isArray(json) ? Object.entries(json) : null
   if (!json.isObject) return null
   const members: [string, Written][] = []
   for (const [name, value] of json.members()) {
@@ -63,7 +69,7 @@ export function objectOf(json: Written | undefined, path?: string): WrittenObjec
         path,
       )
   }
-  return Object.fromEntries(members)
+  return members
 }
 
 /** Returns the items of a list one by one, because a text may hold millions; null for any other value. */

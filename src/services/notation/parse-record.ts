@@ -20,6 +20,7 @@ import { compactJsonOf, contentBytes, isUnedited, type WrittenContent, writtenCo
 import {
   type ContentEncoding,
   describeWritten,
+  entriesOf,
   headerMembers,
   headersMax,
   InvalidRecord,
@@ -220,9 +221,8 @@ function headersOf(
     }
   }
   const written = record.json.headers ?? []
-  const byName = objectOf(written, 'headers')
-  if (byName !== null)
-    return Object.entries(byName).map(([name, value]) => headerOf({ name, value }, shortName(name)))
+  const byName = entriesOf(written, 'headers')
+  if (byName !== null) return byName.map(([name, value]) => headerOf({ name, value }, shortName(name)))
   const headers =
     listOf(written) ?? record.fail('headers', `must be an object or a list, not ${describeWritten(written)}`)
   const count = lengthOf(written)

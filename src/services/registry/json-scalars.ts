@@ -47,10 +47,27 @@ export function floatOfJson(value: unknown, is32Bits: boolean): number | undefin
   return Number.isFinite(is32Bits ? Math.fround(number) : number) ? number : undefined
 }
 
-/** Writes NaN and the infinities as strings, and keeps -0. JSON.stringify would write null and 0. */
-export function floatToJson(value: number): number | string {
+/**
+ * Writes NaN and the infinities as strings, and keeps -0. JSON.stringify would write null and 0. A `float` gets the
+ * fewest digits that identify its 32 bits: 19.99, and not 19.989999771118164.
+ */
+export function floatToJson(value: number, is32Bits = false): number | string {
   if (Object.is(value, -0)) return markedNumber('-0.0')
-  return Number.isFinite(value) ? value : `${value}`
+  if (!Number.isFinite(value)) return `${value}`
+  return is32Bits ? shortestFloat(value) : value
+}
+
+function shortestFloat(value: number): number {
+  const float = Math.fround(value)
+  // Floats are further apart above a power of two than below it, so its shortest form may not be the nearest.
+  const above = float * (1 + 2 ** -26)
+  for (let digits = 1; digits < 9; digits++) {
+    for (const near of [float, above]) {
+      const short = Number(near.toPrecision(digits))
+      if (Math.fround(short) === float) return short
+    }
+  }
+  return Number(float.toPrecision(9))
 }
 
 export function bytesOfJson(value: unknown): Buffer | undefined {

@@ -109,9 +109,6 @@ function syntaxErrorOf(text: string, position: number): string {
     : `Unexpected ${JSON.stringify(text.slice(position, position + 20))} in JSON at position ${position}`
 }
 
-/** Bounds the memory for open objects. JSON.stringify overflows its stack much earlier. */
-const compactDepthMax = 30_000
-
 export class JsonSpan {
   /** @param depth the levels of lists and objects; 0 for any other value */
   constructor(
@@ -159,39 +156,26 @@ export class JsonSpan {
   }
 
   /**
-   * Returns what JSON.stringify would make of the parsed value, except that numbers stay as they were written.
-   * @throws RangeError when it is nested too deeply
+   * Removes the whitespace, and keeps numbers, names and their order as they were written. Strings get the escapes of
+   * JSON.stringify, so that a key has the same bytes whichever library has written the request.
    */
   compact(): string {
-    if (this.depth > compactDepthMax)
-      throw new RangeError(`it is nested deeper than ${compactDepthMax} levels`)
     const { source } = this
-    const reordered = reorderedObjects(this)
     const output = new TextBuilder()
-    /** The ranges that remain to be written, last first. */
-    const pending: Range[] = [[this.start, this.end]]
-    for (let range = pending.pop(); range !== undefined; range = pending.pop()) {
-      const tokens = new Tokens(source, ...range)
-      // Adjacent tokens that need no change are copied together.
-      let [runStart] = range
-      let runEnd = runStart
-      for (let code = tokens.next(); code !== noToken; code = tokens.next()) {
-        const isRewritten = code === quote && /[\\\p{Surrogate}]/u.test(tokens.token)
-        if (isRewritten || tokens.start > runEnd) {
-          output.add(source.slice(runStart, runEnd))
-          if (isRewritten) output.add(JSON.stringify(tokens.string))
-          runStart = isRewritten ? tokens.end : tokens.start
-        }
-        runEnd = tokens.end
-        const object = code === openObject ? reordered.get(tokens.start) : undefined
-        if (object === undefined) continue
-        pending.push([object.at(-1) ?? 0, range[1]])
-        for (let at = object.length - 3; at >= 0; at -= 2)
-          pending.push([object[at] ?? 0, object[at + 1] ?? 0])
-        break
+    const tokens = new Tokens(source, this.start, this.end)
+    // Adjacent tokens that need no change are copied together.
+    let runStart = this.start
+    let runEnd = runStart
+    for (let code = tokens.next(); code !== noToken; code = tokens.next()) {
+      const isRewritten = code === quote && /[\\\p{Surrogate}]/u.test(tokens.token)
+      if (isRewritten || tokens.start > runEnd) {
+        output.add(source.slice(runStart, runEnd))
+        if (isRewritten) output.add(JSON.stringify(tokens.string))
+        runStart = isRewritten ? tokens.end : tokens.start
       }
-      output.add(source.slice(runStart, runEnd))
+      runEnd = tokens.end
     }
+    output.add(source.slice(runStart, runEnd))
     return output.toString()
   }
 }
@@ -221,8 +205,6 @@ export function countListItems(text: string): number {
   }
   return count
 }
-
-type Range = readonly [start: number, end: number]
 
 const word = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null|"[ !#-[\]-\uffff]*"/y
 
@@ -275,58 +257,4 @@ function isJson(text: string): boolean {
   } catch {
     return false
   }
-}
-
-interface OpenObject {
-  readonly start: number
-  readonly names: string[]
-  /** The positions of the opening brace, and of the comma or brace after each member. */
-  readonly separators: number[]
-}
-
-/**
- * Finds the objects that a parser changes: it keeps the last of equal names, and puts names that are integers first.
- * By the position of each, it returns the starts and ends of the ranges to write instead, and then that of its closing brace.
- */
-function reorderedObjects({ source, start, end }: JsonSpan): Map<number, number[]> {
-  const found = new Map<number, number[]>()
-  const tokens = new Tokens(source, start, end)
-  /** null stands for a list. */
-  const open: (OpenObject | null)[] = []
-  let object: OpenObject | null = null
-  for (let code = tokens.next(); code !== noToken; code = tokens.next()) {
-    if (isOpening(code)) {
-      open.push(object)
-      object = code === openList ? null : { start: tokens.start, names: [], separators: [tokens.start] }
-    } else if (object !== null) {
-      const { names, separators } = object
-      if (code === quote && names.length < separators.length) names.push(tokens.string)
-      else if (code === comma || code === closeObject) separators.push(tokens.start)
-      const ranges = code === closeObject ? reorderedMembers(object) : null
-      if (ranges !== null) found.set(object.start, ranges)
-    }
-    if (isClosing(code)) object = open.pop() ?? null
-  }
-  return found
-}
-
-/** @source ECMA-262, OrdinaryOwnPropertyKeys */
-const arrayIndexEnd = 2 ** 32 - 1
-const isArrayIndex = (name: string): boolean => /^(?:0|[1-9]\d*)$/.test(name) && Number(name) < arrayIndexEnd
-
-function reorderedMembers({ names, separators }: OpenObject): number[] | null {
-  if (names.length < 2) return null
-  const lastOf = new Map<string, number>()
-  for (const [index, name] of names.entries()) lastOf.set(name, index)
-  if (lastOf.size === names.length && !names.some(isArrayIndex)) return null
-  const rankOf = (name: string): number => (isArrayIndex(name) ? Number(name) : arrayIndexEnd)
-  const order = [...lastOf.keys()].sort((a, b) => rankOf(a) - rankOf(b)).map((name) => lastOf.get(name) ?? 0)
-  if (names.every((_, index) => order[index] === index)) return null
-  const [, firstComma = 0] = separators
-  const ranges: number[] = []
-  for (const index of order) {
-    if (ranges.length > 0) ranges.push(firstComma, firstComma + 1)
-    ranges.push((separators[index] ?? 0) + 1, separators[index + 1] ?? 0)
-  }
-  return ranges.concat(separators.slice(-1))
 }

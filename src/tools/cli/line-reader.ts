@@ -1,4 +1,4 @@
-/** Splits a stream into lines. Lines stay bytes, because the value of a record need not be text. */
+/** Splits a stream into lines. Lines stay bytes, which is how they are sent. */
 import { isUtf8 } from 'node:buffer'
 import { CommandError } from './errors.ts'
 

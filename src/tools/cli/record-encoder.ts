@@ -9,7 +9,7 @@ import {
   serializeContent,
 } from '../../services/notation/parse-record.ts'
 import { RecordLines } from '../../services/notation/split-records.ts'
-import type { JsonSpan } from '../../services/registry/json-span.ts'
+import { InvalidJson, JsonSpan } from '../../services/registry/json-span.ts'
 import { encodingFailure, type ValueCodec } from '../../services/registry/value-codec.ts'
 import { InvalidLine } from './errors.ts'
 import { RegistryCodecs, UnusableSchema } from './registry-codecs.ts'
@@ -101,23 +101,33 @@ export class RecordEncoder {
     }
   }
 
-  /**
-   * Returns null for a blank line, which is not JSON.
-   * @throws InvalidLine
-   */
-  fromText(key: Buffer | null, value: Buffer | null): InputRecord | null {
-    if (key === null && this.#schemas.value !== null && value?.toString().trim() === '') return null
+  /** @throws InvalidLine */
+  fromText(key: Buffer | null, value: Buffer | null): InputRecord {
     return { key: this.#encode('key', key), value: this.#encode('value', value) }
   }
 
   #encode(part: Part, text: Buffer | null): Buffer | null {
     const schema = this.#schemas[part]
     if (schema === null || text === null) return text
+    const json = text.toString().trim()
     try {
-      return schema.codec.encode(utf8Text(text).trim(), schema.message)
+      return schema.codec.encode(json, schema.message)
     } catch (error) {
-      throw new InvalidLine(encodingFailure(part, error))
+      if (!isUnfinished(json)) throw new InvalidLine(encodingFailure(part, error))
+      throw new InvalidLine(
+        `the JSON of the ${part} does not end in this line, as in an indented file: put each ${part} on one line, with jq -c . or, for the items of an array, jq -c '.[]'`,
+      )
     }
+  }
+}
+
+/** Whether the text is the valid start of a list or an object. */
+function isUnfinished(text: string): boolean {
+  try {
+    JsonSpan.of(text)
+    return false
+  } catch (error) {
+    return error instanceof InvalidJson && error.position === text.length && /^[[{]/.test(text)
   }
 }
 

@@ -106,3 +106,18 @@ t.test('a diff marks changed words, folds unchanged lines, and has a bounded cos
   t.strictSame(marked, ['removed 50', 'added fifty'])
   t.equal(diffRows(lines('old', 5000).join('\n'), lines('new', 5001).join('\n')).length, 10_001)
 })
+
+t.test('the clipboard gets the stored bytes of text and JSON', async (t) => {
+  const { clipboardText } = await importConsole<{ clipboardText(content: object): object }>(
+    'pages/records/shown-record.ts',
+  )
+  const stored = ' {\r\n "ö": 1\n}\n'
+  const base64 = Buffer.from(stored).toString('base64')
+  for (const [content, text, isBase64] of [
+    [{ encoding: 'json', text: '{ "ö": 1}', base64 }, stored, false],
+    [{ encoding: 'json', text: '{}' }, '{}', false],
+    [{ encoding: 'text', text: '\ufffd', base64: '/w==' }, '/w==', true],
+    [{ encoding: 'schema', text: '1', base64: 'AAAAAAEC' }, '1', false],
+  ] as const)
+    t.strictSame({ ...clipboardText(content) }, { text, isBase64 })
+})

@@ -31,6 +31,16 @@ t.test('a record that was written by hand', async (t) => {
   )
 })
 
+t.test('JSON keeps its keys and their order, and so do headers', async (t) => {
+  const value = '{"b":1,"2":{"1":0,"0":1},"b":2}'
+  const [record] = parse(`{"value": ${value.replaceAll(',', ', ')}, "headers": {"b":"1","2":"2","b":"3"}}`)
+  t.equal(String(record?.value), value)
+  t.strictSame(
+    record?.headers.map(({ key, value }) => `${key}=${value}`),
+    ['b=1', '2=2', 'b=3'],
+  )
+})
+
 t.test('records may be lines, a list or a page, and may be indented', async (t) => {
   const records = [{ value: 'a' }, { value: { b: [1] } }]
   for (const values of [records, [records], [{ records, next: 'cursor' }]])

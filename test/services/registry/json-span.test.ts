@@ -2,7 +2,6 @@
 import { execFileSync } from 'node:child_process'
 import t from 'tap'
 import { isCompact, JsonSpan } from '../../../src/services/registry/json-span.ts'
-import { rewriteExactly } from '../../../src/services/registry/json-text.ts'
 import fc from '../../support/fast-check.ts'
 
 const spaced = (token: fc.Arbitrary<string>) => {
@@ -40,9 +39,16 @@ const { json } = fc.letrec<{ json: string }>((tie) => ({
   ),
 }))
 
-t.test('the compact text is that of JSON.stringify, with the numbers as they were written', async () => {
-  const isSame = (text: string) => JsonSpan.of(text).compact() === rewriteExactly(text, (same) => same)
-  fc.assert(fc.property(json, isSame), { numRuns: 2000 })
+t.test('the compact text has every token, in order, and strings as JSON.stringify writes them', async (t) => {
+  const expected = (text: string) =>
+    text.replace(/"(?:\\.|[^"\\])*"|[ \t\r\n]/g, (token) =>
+      token.startsWith('"') ? JSON.stringify(JSON.parse(token)) : '',
+    )
+  fc.assert(
+    fc.property(json, (text) => JsonSpan.of(text).compact() === expected(text)),
+    { numRuns: 2000 },
+  )
+  t.equal(JsonSpan.of('{ "b": 1, "2": 2.0, "1": 3, "b": 4 }').compact(), '{"b":1,"2":2.0,"1":3,"b":4}')
 })
 
 t.test('a text is compact exactly if compacting does not change it', async () => {
@@ -87,9 +93,8 @@ t.test('damaged text is accepted exactly when JSON.parse accepts it', async () =
 
 t.test('depth costs no stack, and an error has its position', async (t) => {
   const nested = (levels: number) => '['.repeat(levels) + ']'.repeat(levels)
-  t.equal(JsonSpan.of(nested(20_000)).compact(), nested(20_000))
+  t.equal(JsonSpan.of(nested(1e5)).compact(), nested(1e5))
   t.equal(JsonSpan.of(nested(1e6)).depth, 1e6)
-  t.throws(() => JsonSpan.of(nested(1e5)).compact(), RangeError)
   t.throws(() => JsonSpan.of('[1, 2,]'), { position: 6, message: /JSON/ })
   t.throws(() => JsonSpan.of(`${nested(1e6)} x`), { position: 2e6 + 1, message: 'Unexpected "x" in JSON' })
 })

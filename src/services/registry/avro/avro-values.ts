@@ -72,7 +72,7 @@ function jsonScalar(type: ScalarType): Scalar {
     case 'double':
       return {
         ...base,
-        fromBase: floatToJson,
+        fromBase: (value: number) => floatToJson(value, type.kind === 'float'),
         toBase: (value) => floatOfJson(value, type.kind === 'float'),
         penalty: (value) => Number(isText(value) || base.penalty?.(floatOfJson(value, false)) === 1),
       }

@@ -3,7 +3,7 @@ import type { Ajv } from 'ajv'
 import { messageOf } from '../../../base/errors.ts'
 import { type Dialect, dialectOf } from '../../../formats/json-dialects.ts'
 import { invalidSchema } from '../errors.ts'
-import { type Json, type JsonObject, normalizeJson, rewriteJson } from '../json-text.ts'
+import { type Json, type JsonObject, rewriteExactly, rewriteJson } from '../json-text.ts'
 import type { ParsedSchema, ReferencedSchema } from '../schema-type.ts'
 
 /** A subschema and its base URI, against which `$ref` is resolved. */
@@ -60,7 +60,7 @@ export function parseJsonSchema(
     }
     // Release 0.2 rewrote 2.0 as 2.
     const earlierTexts = [rewriteJson(text, (same) => same)]
-    return { root, documents, targets, text: normalizeJson(text), earlierTexts }
+    return { root, documents, targets, text: rewriteExactly(text, (same) => same), earlierTexts }
   } catch (error) {
     throw invalidSchema(messageOf(error))
   }

@@ -40,7 +40,7 @@ function valueToJson({ resolvedType, type, long }: protobuf.Field, value: unknow
   if (resolvedType instanceof protobuf.Type) return messageToJson(resolvedType, value as object)
   if (resolvedType instanceof protobuf.Enum) return resolvedType.valuesById[value as number] ?? value
   if (type === 'bytes') return Buffer.from(value as Uint8Array).toString('base64')
-  if (type === 'float' || type === 'double') return floatToJson(value as number)
+  if (type === 'float' || type === 'double') return floatToJson(value as number, type === 'float')
   return long ? String(value) : value
 }
 

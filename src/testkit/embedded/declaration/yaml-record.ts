@@ -1,5 +1,12 @@
 /** Translates a record in YAML to the JSON notation, which lacks unquoted text, `!!binary` and ordered maps. */
-import { encodingNamed, headerMembers, type Part, recordMembers } from '../../../services/notation/members.ts'
+import {
+  encodingNamed,
+  headerMembers,
+  type Part,
+  recordMembers,
+  type Written,
+} from '../../../services/notation/members.ts'
+import { JsonSpan } from '../../../services/registry/json-span.ts'
 import { type Json, type JsonObject, parseMarked } from '../../../services/registry/json-text.ts'
 import { YamlFields } from './yaml-fields.ts'
 import { type YamlValue, yamlToJson } from './yaml-tree.ts'
@@ -8,7 +15,7 @@ import { type YamlValue, yamlToJson } from './yaml-tree.ts'
  * @param hasSchema whether a subject serializes a part, which then becomes a string of JSON text
  * @throws DeclarationError
  */
-export function recordOfYaml(fields: YamlFields<string>, hasSchema: (part: Part) => boolean): JsonObject {
+export function recordOfYaml(fields: YamlFields<string>, hasSchema: (part: Part) => boolean): Written {
   if ((fields.get('value') ?? fields.get('valueBase64')) === undefined) fields.missing('value')
   const headers =
     fields.get('headers')?.kind === 'list'
@@ -32,14 +39,14 @@ function membersOf(
   fields: YamlFields<string>,
   names: readonly string[],
   hasSchema: (part: Part) => boolean,
-): JsonObject {
-  const members: Record<string, Json> = {}
+): Record<string, Written> {
+  const members: Record<string, Written> = {}
   for (const name of names) {
     const value = fields.get(name)
     if (value === undefined) continue
     if (name !== 'key' && name !== 'value')
       members[name] = value.kind === 'number' ? value.text : jsonOf(value)
-    else if (isDecodedJson(fields, name)) members[name] = jsonOf(value)
+    else if (isDecodedJson(fields, name)) members[name] = decodedOf(value)
     else
       Object.assign(
         members,
@@ -50,6 +57,12 @@ function membersOf(
 }
 
 const jsonOf = (value: YamlValue): Json => parseMarked(yamlToJson(value))
+
+/** Lists and objects stay text, because parsing would put the keys that are integers first. */
+function decodedOf(value: YamlValue): Written {
+  const span = JsonSpan.of(yamlToJson(value))
+  return span.depth > 0 ? span : jsonOf(value)
+}
 
 function isDecodedJson(fields: YamlFields<string>, part: Part): boolean {
   const encoding = encodingNamed(fields.text(`${part}Encoding`))

@@ -46,9 +46,6 @@ interface PartitionSummary {
 /** Counts lines and records for the summary at the end. */
 class DeliveryReport {
   lines = 0
-  withoutSeparator = 0
-  /** The number of the first line that is not UTF-8; 0 when there is none. */
-  firstNotUtf8 = 0
   sent = 0
   failed = 0
   bytes = 0
@@ -119,7 +116,7 @@ export async function runProduce(topic: string, flags: ProduceFlags): Promise<vo
       const encoder = isJson
         ? await (await import('../record-encoder.ts')).RecordEncoder.open(topic, flags, findRegistry)
         : null
-      const parse = lineParser(flags, separator, encoder, report)
+      const parse = lineParser(flags, separator, encoder)
       const producer = client.producer({
         acks: flags.acks === 'all' ? 'all' : flags.acks === '1' ? 1 : 0,
         compression: flags.compression,
@@ -137,7 +134,6 @@ export async function runProduce(topic: string, flags: ProduceFlags): Promise<vo
     clearTimeout(reminder)
     input.stream.destroy()
   }
-  warnOfInput(report, flags)
   await printReport(topic, flags, report, interrupted.aborted)
 }
 
@@ -191,21 +187,36 @@ function lineParser(
   flags: ProduceFlags,
   separator: Buffer | null,
   encoder: RecordEncoder | null,
-  report: DeliveryReport,
 ): LineParser {
   if (flags.input === 'json' && encoder !== null) return (line) => encoder.fromJson(line)
   const nullText = flags.null === undefined ? null : Buffer.from(flags.null)
-  const orNull = (bytes: Buffer): Buffer | null => (nullText?.equals(bytes) === true ? null : bytes)
+  const contentOf = (bytes: Buffer): Buffer | null =>
+    nullText?.equals(bytes) === true ? null : asText(bytes)
   return (line) => {
-    if (line === null) return []
-    const split = separator === null ? -1 : line.indexOf(separator)
-    const key = split < 0 ? null : orNull(line.subarray(0, split))
-    const value = orNull(split < 0 || separator === null ? line : line.subarray(split + separator.length))
-    const record = encoder === null ? { key, value } : encoder.fromText(key, value)
-    if (report.firstNotUtf8 === 0 && !isUtf8(line)) report.firstNotUtf8 = report.lines
-    if (split < 0 && separator !== null && record !== null) report.withoutSeparator++
-    return record === null ? [] : [record]
+    // A blank line is not JSON, so it holds no value of a schema.
+    if (line === null || (flags.valueSchema !== undefined && line.toString().trim() === '')) return []
+    const [key, value] = separator === null ? [null, line] : splitLine(line, separator, flags)
+    const record = { key: key === null ? null : contentOf(key), value: contentOf(value) }
+    return [encoder === null ? record : encoder.fromText(record.key, record.value)]
   }
+}
+
+/** @throws InvalidLine */
+function splitLine(line: Buffer, separator: Buffer, flags: ProduceFlags): [key: Buffer, value: Buffer] {
+  const at = line.indexOf(separator)
+  if (at >= 0) return [line.subarray(0, at), line.subarray(at + separator.length)]
+  throw new InvalidLine(
+    `it lacks the --key-separator '${flags.keySeparator}': for values with line breaks, or for some records without a key, use --input json`,
+  )
+}
+
+const binaryAdvice = 'send binary data with --input json, as consume --json writes it'
+
+/** Binary data may contain line feeds, which would split its records. @throws InvalidLine */
+function asText(bytes: Buffer): Buffer {
+  if (bytes.includes(0)) throw new InvalidLine(`it has a NUL byte, so it is not text: ${binaryAdvice}`)
+  if (!isUtf8(bytes)) throw new InvalidLine(`it is not UTF-8: convert text with iconv, and ${binaryAdvice}`)
+  return bytes
 }
 
 async function sendLines(
@@ -249,26 +260,17 @@ async function sendLines(
   } catch (error) {
     // The records before that line are still delivered and reported.
     if (error instanceof InvalidLine) report.invalidLine = error.message
-    else if (!interrupted.aborted) throw input.toCommandError(error)
+    else if (isInvalidUtf16(error)) {
+      report.lines++
+      report.invalidLine = `the input begins as UTF-16, but is not text from about here on: ${binaryAdvice}`
+    } else if (!interrupted.aborted) throw input.toCommandError(error)
   } finally {
     bar.stop()
   }
 }
 
-/** Warns of text in a code page, or split at the wrong separator, which otherwise only its consumers would notice. */
-function warnOfInput({ lines, withoutSeparator, firstNotUtf8 }: DeliveryReport, flags: ProduceFlags): void {
-  if (withoutSeparator > 0) {
-    const where = `${withoutSeparator} of ${count(lines, 'line')}`
-    printMessage(
-      `lograft: warning: ${where} did not contain the --key-separator '${flags.keySeparator}', so their records have no key`,
-    )
-  }
-  if (firstNotUtf8 > 0) {
-    printMessage(
-      `lograft: warning: line ${firstNotUtf8} is not UTF-8, and its bytes were sent as they are: if it is text, convert the input with iconv`,
-    )
-  }
-}
+const isInvalidUtf16 = (error: unknown): boolean =>
+  error instanceof Error && 'code' in error && error.code === 'ERR_ENCODING_INVALID_ENCODED_DATA'
 
 function parseKeySeparator(text: string): Buffer {
   const separator = decodeEscapes(text, (sequence) => {

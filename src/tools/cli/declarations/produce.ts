@@ -45,7 +45,7 @@ export function addProduce(root: Command): void {
     .addHelpText(
       'after',
       `
---key-separator takes \\r \\t \\0 \\\\ \\xHH, as kcat does. Lines without it become records without a key.
+--key-separator takes \\r \\t \\0 \\\\ \\xHH, as kcat does. A line without it stops the command.
 Text may be UTF-8, or UTF-16 with a byte-order mark.`,
     )
     .action(async (topic, options) => (await import('../commands/produce.ts')).runProduce(topic, options))

@@ -88,7 +88,8 @@ t.test('binary values', async (t) => {
   const topic = newName('bytes')
   await run('topic', 'create', topic)
   const bytes = Buffer.from([0, 1, 0xff, 0xfe, 0x0d, 0x0a, 0xc3, 0x28, 0x0a, 0x0a])
-  await runWithInput(bytes, 'produce', topic, '--keep-cr')
+  const lines = ['AAH//g0=', 'wyg=', ''].map((valueBase64) => JSON.stringify({ valueBase64 }))
+  await runWithInput(lines.join('\n'), 'produce', topic, '--input', 'json')
   const child = start(['consume', topic, '--exit-at-end', '--bootstrap', address])
   const chunks: Buffer[] = []
   child.stdout?.on('data', (chunk: Buffer) => chunks.push(chunk))
@@ -111,13 +112,31 @@ t.test('keys of a file from Windows', async (t) => {
     '\\t',
   )
   t.equal(sent.stderr, '')
-  const input = Buffer.from('a:1\nb 2\nk\xf6:\n', 'latin1')
-  const warned = await runWithInput(input, 'produce', topic, '--key-separator', '\\x3a')
-  t.match(warned.stderr, /1 of 3 lines did not contain the --key-separator '\\x3a'/)
-  t.match(warned.stderr, /line 3 is not UTF-8/)
-  const { stdout } = await run('consume', topic, '--exit-at-end', '--count', '4', '--format', '%k=%v|')
-  t.equal(stdout, 'a=1|kö=ü|a=1|=b 2|')
+  const { stdout } = await run('consume', topic, '--exit-at-end', '--format', '%k=%v|')
+  t.equal(stdout, 'a=1|kö=ü|')
 })
+
+t.test(
+  'text input stops at a line that is no text or has no key, and keeps the lines before it',
+  async (t) => {
+    const topic = newName('stopped')
+    await run('topic', 'create', topic)
+    for (const [input, separator, stderr] of [
+      [
+        'a:1\nb 2\nc:3\n',
+        '\\x3a',
+        /line 2: it lacks the --key-separator '\\x3a'.*--input json; stopped after storing 1/,
+      ],
+      ['d:4\nk\xf6:\n', ':', /line 2: it is not UTF-8.*iconv.*--input json/],
+      ['e\x005\nf\x00\x00\n', '\\0', /line 2: it has a NUL byte.*--input json/],
+      ['\xff\xfe:\x00\n', ':', /line 1: the input begins as UTF-16.*--input json/],
+    ] as const) {
+      const words = ['produce', topic, '--key-separator', separator, '--bootstrap', address]
+      t.match(await lograft(words, { stdin: Buffer.from(input, 'latin1') }), { code: 1, stderr })
+    }
+    t.equal((await run('consume', topic, '--exit-at-end', '--format', '%k=%v|')).stdout, 'a=1|d=4|e=5|')
+  },
+)
 
 t.test('exits', async (t) => {
   const topic = newName('topic')

@@ -171,6 +171,13 @@ t.test('an invalid line stops the command, which tells what was stored', async (
       /line 2: the value does not match its schema: id must be "long", not "x"; stopped after storing 1 record/,
   })
   t.equal((await stored('invalid')).length, 1)
+  t.match(
+    await fail('[\n  {"id":1}\n]\n', 'produce', 'invalid', '--registry', url, '--value-schema', 'line'),
+    {
+      code: 1,
+      stderr: /line 1: the JSON of the value does not end in this line, as in an indented file/,
+    },
+  )
   t.match(await fail('1', 'produce', 'invalid', '--registry', url, '--value-schema', 'none'), {
     code: 1,
     stderr: /schema none cannot be used/,

@@ -18,7 +18,7 @@ import { currentDecoding, DecodingField } from './record-options.tsx'
 import { nullContent } from './record-table.tsx'
 import { ReplayDialog } from './replay-dialog.tsx'
 import { ResendDialog } from './resend-dialog.tsx'
-import { type Content, parseRecord, recordId, type ShownRecord } from './shown-record.ts'
+import { type Content, clipboardText, parseRecord, recordId, type ShownRecord } from './shown-record.ts'
 
 const route = 'GET /api/topics/:topic/partitions/:partition/records/:offset'
 
@@ -129,6 +129,7 @@ function Part({ part, title, content }: { part: 'key' | 'value'; title: string; 
     )
   }
   const problem = content.mismatch ?? content.error
+  const copied = clipboardText(content)
   return (
     <div class="part">
       <div class="part-head">
@@ -137,7 +138,7 @@ function Part({ part, title, content }: { part: 'key' | 'value'; title: string; 
         <span class="muted">{plural(content.bytes, 'byte')}</span>
         <div class="actions">
           <DecodingField part={part} label={`Decode ${part} as`} isLabelHidden />
-          <CopyButton label={`Copy ${part}`} text={content.text} />
+          <CopyButton label={`Copy ${part}${copied.isBase64 ? ' as Base64' : ''}`} text={copied.text} />
         </div>
       </div>
       {problem !== undefined && (

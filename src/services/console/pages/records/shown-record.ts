@@ -72,5 +72,19 @@ export function parsePage(source: string): ShownPage {
   return { ...page, records: page.records.map((record, at) => shown(record, source, nodes[at])) }
 }
 
+/**
+ * What the clipboard gets. Text and JSON are copied as they are stored, which the response may have altered: it has no
+ * line breaks in JSON, and no invalid UTF-8. A clipboard holds only text, so the latter is copied as Base64.
+ */
+export function clipboardText({ encoding, text, base64 }: Content): { text: string; isBase64: boolean } {
+  if (base64 === undefined || (encoding !== 'text' && encoding !== 'json')) return { text, isBase64: false }
+  const bytes = Uint8Array.from(atob(base64), (character) => character.charCodeAt(0))
+  try {
+    return { text: new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes), isBase64: false }
+  } catch {
+    return { text: base64, isBase64: true }
+  }
+}
+
 export const recordId = ({ partition, offset }: Pick<ShownRecord, 'partition' | 'offset'>): string =>
   `${partition}-${offset}`
