@@ -314,9 +314,7 @@ export class Client {
 
   /** Declares the types of topics. The connections are shared with this client. */
   typed<T extends TopicTypes>(topics: T): TypedClient<T> {
-    return new TypedClient(this, topics, this.#pendingSends, (message) =>
-      this.#cluster.delays.warn({}, message),
-    )
+    return new TypedClient(this, topics, this.#pendingSends)
   }
 
   /**

@@ -2,40 +2,20 @@
  * Serializers and deserializers of keys and values. An application declares the types of a topic once, and
  * the compiler checks what it sends there and reads from there.
  */
-import { hasRoundedInteger, parseWithBigints, stringifyWithBigints } from '../../src/formats/json-numbers.ts'
+import { parseWithBigints } from '../../src/formats/json-numbers.ts'
 import type { RecordHeader } from '../../src/records/record.ts'
 import { describeValue } from './describe-value.ts'
 import { InvalidArgument, SerdeFailed } from './errors.ts'
 import { isPromise } from './is-promise.ts'
+import { toJsonText } from './json-text.ts'
 import { checkBoolean, checkOptions } from './options.ts'
 import { isStandardSchema, parseWith, type StandardSchema } from './standard-schema.ts'
-import { processWarnings } from './transport.ts'
 
 export interface SerdeContext {
   readonly topic: string
   readonly part: 'key' | 'value'
   /** Those of the record that is being deserialized. */
   readonly headers?: readonly RecordHeader[]
-  /** Logs a warning with the client that deserializes the record. */
-  readonly warn?: ((message: string) => void) | undefined
-}
-
-/** The context of a record that is deserialized. `warn` is no own property, so a serde can send the rest to a thread. */
-export class ReadContext implements SerdeContext {
-  readonly #warn: SerdeContext['warn']
-
-  constructor(
-    readonly topic: string,
-    readonly part: 'key' | 'value',
-    readonly headers: readonly RecordHeader[],
-    warn: SerdeContext['warn'],
-  ) {
-    this.#warn = warn
-  }
-
-  get warn(): SerdeContext['warn'] {
-    return this.#warn
-  }
 }
 
 /**
@@ -58,8 +38,8 @@ export interface SerdeWithInput<T, I> extends Serde<T> {
 }
 
 /**
- * The serdes whose keys a table compares in a special way. A plain exact JSON serde is synchronous, and the size of an
- * integer alone decides whether it reads a number or a bigint.
+ * The serdes whose keys a table compares in a special way. A plain exact JSON serde reads its JSON unchanged, so the size
+ * of an integer alone decides whether it is a number or a bigint.
  */
 type SerdeKind = 'string' | 'plain-exact-json'
 
@@ -67,7 +47,7 @@ type SerdeKind = 'string' | 'plain-exact-json'
 const kindKey = Symbol.for('lograft.serdeKind')
 
 /** The kind is not enumerable, and counts only as an own property, so a serde that is derived from this one has none. */
-function setKind(serde: object, kind: SerdeKind): void {
+export function setKind(serde: object, kind: SerdeKind): void {
   Object.defineProperty(serde, kindKey, { value: kind })
 }
 
@@ -91,8 +71,8 @@ export const bytes: Serde<Buffer> = {
 
 export interface JsonOptions {
   /**
-   * Reads integers beyond 2^53 as bigints, and writes bigints as integers. Smaller integers stay numbers, and
-   * larger numbers below 1e21 are refused. Without it, the serde rounds, and warns the first time.
+   * Reads integers beyond 2^53 as bigints, writes bigints as integers, and refuses to write a number between 2^53 and
+   * 1e21, which may already be rounded. With false, every number is read as a double. Defaults to true.
    */
   readonly exactIntegers?: boolean
 }
@@ -100,7 +80,8 @@ export interface JsonOptions {
 /**
  * Serializes as JSON. `check` is a Standard Schema, as of zod or valibot, or a function that returns the value or
  * throws. A value is checked in the form that its readers get, so whatever is written can be read. Without `check`
- * the value is assumed to be a T, and the options may come first.
+ * the value is assumed to be a T, and the options may come first. Writing refuses what JSON would lose: a Set, a Map, a
+ * RegExp, an Error, binary data, NaN and Infinity.
  */
 export function json<T>(
   check?: StandardSchema<T> | ((value: unknown) => T) | JsonOptions,
@@ -118,44 +99,22 @@ export function json<T>(
       `json takes a Standard Schema, a function or the option exactIntegers, not ${describeValue(check)}`,
     )
   checkOptions('json', options, ['exactIntegers'])
-  const { exactIntegers = false } = options
+  const { exactIntegers = true } = options
   checkBoolean('exactIntegers', exactIntegers)
   const fromText = (text: string): unknown => (exactIntegers ? parseWithBigints(text) : JSON.parse(text))
-  let mustWarn = !exactIntegers
   const serde: Serde<T> = {
     serialize(value) {
-      const text: string | undefined = exactIntegers
-        ? stringifyWithBigints(value, refuseRounded)
-        : JSON.stringify(value)
-      if (text === undefined) throw new SerdeFailed(`JSON cannot represent ${typeof value}`)
+      const text = toJsonText(value, exactIntegers)
       const checked = parse?.(fromText(text))
       return isPromise(checked) ? checked.then(() => Buffer.from(text)) : Buffer.from(text)
     },
-    deserialize(encoded, context?: SerdeContext) {
-      const text = requireBytes(encoded).toString()
-      const value = fromText(text)
-      if (mustWarn && hasRoundedInteger(text)) {
-        mustWarn = false
-        warnOfRounding(context)
-      }
+    deserialize(encoded) {
+      const value = fromText(requireText(encoded))
       return parse === undefined ? (value as T) : parse(value)
     },
   }
   if (exactIntegers && parse === undefined) setKind(serde, 'plain-exact-json')
   return serde
-}
-
-/** From 1e21 on, JSON writes a number with an exponent, so it is read back as a float and not as an exact integer. */
-function refuseRounded(value: number): void {
-  if (Math.abs(value) > Number.MAX_SAFE_INTEGER && Math.abs(value) < 1e21)
-    throw new SerdeFailed('a number beyond 2^53 may already be rounded: pass a bigint')
-}
-
-function warnOfRounding(context: SerdeContext | undefined): void {
-  const place = context === undefined ? '' : ` in a ${context.part} of topic ${context.topic}`
-  const message = `an integer beyond 2^53${place} was rounded: json({ exactIntegers: true }) reads it as a bigint`
-  if (context?.warn === undefined) processWarnings.warn({}, message)
-  else context.warn(message)
 }
 
 /** Allows null: for records without a key, and for topics with tombstones. */
@@ -171,6 +130,16 @@ export function nullable<T, S = unknown>(serde: Serde<T> & S): SerdeWithInput<T 
 export function requireBytes(encoded: Buffer | null): Buffer {
   if (encoded === null) throw new SerdeFailed('it is null, which only serdes wrapped in nullable() accept')
   return encoded
+}
+
+/** @throws SerdeFailed when the key or value is null, or is not UTF-8 */
+export function requireText(encoded: Buffer | null): string {
+  const bytes = requireBytes(encoded)
+  const text = bytes.toString()
+  // Invalid bytes become U+FFFD, which a valid text rarely contains.
+  if (text.includes('\ufffd') && !bytes.equals(Buffer.from(text)))
+    throw new SerdeFailed('it is not valid UTF-8')
+  return text
 }
 
 /** The serdes of one topic. Without `key`, keys are bytes or null. */

@@ -52,10 +52,13 @@ export function isRejection(cause: unknown): boolean {
 export function isSerdeOutage(cause: unknown): cause is KafkaError {
   const isOutage = (): boolean =>
     cause instanceof RegistryFailed
-      ? cause.retriable || cause.status === 401 || cause.status === 403
+      ? cause.retriable || isDenied(cause) || isDenied(cause.cause)
       : cause instanceof SerdeUnavailable
   return attempt(isOutage) === true
 }
+
+const isDenied = (error: unknown): boolean =>
+  error instanceof RegistryFailed && (error.status === 401 || error.status === 403)
 
 /** One delivery of a record to the handler. */
 export class Delivery implements HandlerContext {

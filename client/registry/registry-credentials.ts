@@ -1,4 +1,5 @@
 /** The addresses of a schema registry, and the Authorization header of its requests. */
+import { describeValue } from '../base/describe-value.ts'
 import { InvalidArgument, RegistryFailed } from '../base/errors.ts'
 import { checkOptions } from '../base/options.ts'
 import type { Clock } from '../base/transport.ts'
@@ -20,7 +21,10 @@ export type Credentials = () => Promise<Authorization>
 
 /** @throws InvalidArgument */
 export function registryUrls(url: string | readonly string[]): readonly string[] {
-  const urls = (typeof url === 'string' ? url.split(',') : url).map((text) => text.trim().replace(/\/+$/, ''))
+  const given: unknown = typeof url === 'string' ? url.split(',') : url
+  if (!Array.isArray(given)) throw notAnAddress(url)
+  for (const text of given) if (typeof text !== 'string') throw notAnAddress(text)
+  const urls = (given as string[]).map((text) => text.trim().replace(/\/+$/, ''))
   // Reject credentials inside an address, because error messages quote the addresses.
   if (urls.some((text) => /^(\w+:\/\/)?[^/]*@/.test(text)))
     throw new InvalidArgument('url must not contain credentials: pass them as auth: { username, password }')
@@ -31,6 +35,11 @@ export function registryUrls(url: string | readonly string[]): readonly string[]
   if (urls.length === 0) throw new InvalidArgument('url must name at least one address')
   return urls
 }
+
+const notAnAddress = (given: unknown): InvalidArgument =>
+  new InvalidArgument(
+    `url must be an address such as 'http://localhost:8081', or a list of them, not ${describeValue(given)}`,
+  )
 
 /** @throws InvalidArgument */
 export function credentialsOf(auth: RegistryAuth | undefined, clock: Clock, timeoutMs: number): Credentials {

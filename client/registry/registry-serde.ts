@@ -3,7 +3,7 @@
 import { messageOf } from '../../src/base/errors.ts'
 import { BoundedMap } from '../../src/base/maps.ts'
 import { describeValue } from '../base/describe-value.ts'
-import { InvalidArgument, KafkaError, SerdeFailed } from '../base/errors.ts'
+import { InvalidArgument, KafkaError, RegistryFailed, SerdeFailed } from '../base/errors.ts'
 import { checkOptions } from '../base/options.ts'
 import { requireBytes, type Serde, type SerdeContext } from '../base/serdes.ts'
 import type { RegisteredSchema, SchemaReference, SchemaRegistry, SchemaType } from './schema-registry.ts'
@@ -65,17 +65,22 @@ export function schemaTextOf(schema: unknown): string | null {
   return typeof text === 'string' ? text.trim() : null
 }
 
+const emptyHeader = Buffer.alloc(headerBytes)
+
 /** Copies a payload after the space for the header. */
 export function afterHeader(...parts: readonly Uint8Array[]): Buffer {
-  return Buffer.concat([Buffer.alloc(headerBytes), ...parts])
+  return Buffer.concat([emptyHeader, ...parts])
 }
 
 export class RegistrySerde<T> implements Serde<T> {
   readonly #registry: SchemaRegistry
   readonly #format: SchemaFormat
   readonly #options: RegistrySerdeOptions<unknown>
-  /** Schema ids by subject. */
-  readonly #ids = new Map<string, number>()
+  /**
+   * Schema ids by the application's subject, or else by topic, because building and hashing the default subject for each
+   * record is slow.
+   */
+  readonly #ids = { key: new Map<string, number>(), value: new Map<string, number>() }
   /** By the id or GUID of the writer's schema, and its subject where that names a context. */
   readonly #readers: BoundedMap<number | string, Read>
 
@@ -91,17 +96,24 @@ export class RegistrySerde<T> implements Serde<T> {
   serialize(value: T, context: SerdeContext): Buffer | Promise<Buffer> {
     const { writer } = this.#format
     if (writer === null) throw new SerdeFailed('a serde without a schema can only read')
-    const subject = this.#options.subject?.(context) ?? `${context.topic}-${context.part}`
-    const id = this.#ids.get(subject)
-    if (id === undefined) return this.#serializeFirst(writer, value, subject)
+    const named = this.#options.subject?.(context)
+    const id = this.#ids[context.part].get(named ?? context.topic)
+    if (id === undefined) return this.#serializeFirst(writer, value, context, named)
     const bytes = encode(writer, value)
     return Buffer.isBuffer(bytes) ? writeHeader(bytes, id) : bytes.then((written) => writeHeader(written, id))
   }
 
   /** Encodes first: the caller may change the value while the id is looked up, and an invalid one registers nothing. */
-  async #serializeFirst(writer: SchemaWriter, value: T, subject: string): Promise<Buffer> {
+  async #serializeFirst(
+    writer: SchemaWriter,
+    value: T,
+    { topic, part }: SerdeContext,
+    named: string | undefined,
+  ): Promise<Buffer> {
     const bytes = await encode(writer, value)
-    return writeHeader(bytes, await this.#schemaId(subject, writer.schema))
+    const id = await this.#schemaId(named ?? `${topic}-${part}`, writer.schema).catch(failAsGateway)
+    this.#ids[part].set(named ?? topic, id)
+    return writeHeader(bytes, id)
   }
 
   deserialize(encoded: Buffer | null, context?: SerdeContext): T | Promise<T> {
@@ -113,18 +125,16 @@ export class RegistrySerde<T> implements Serde<T> {
     const subject = named?.startsWith(':.') === true ? named : undefined
     const read = this.#readers.get(readerKey(id, subject))
     if (read !== undefined) return decode(framed, id, read, context)
-    return this.#reader(id, subject).then((found) => decode(framed, id, found, context))
+    return this.#reader(id, subject).then((found) => decode(framed, id, found, context), failAsGateway)
   }
 
   async #schemaId(subject: string, schema: string): Promise<number> {
     const { register = true } = this.#options
     const references = (this.#options.references ?? []).map(({ schema: _, ...reference }) => reference)
     const { schemaType } = this.#format
-    const id = await (register
+    return await (register
       ? this.#registry.register(subject, schema, references, schemaType)
       : this.#registry.lookup(subject, schema, references, schemaType))
-    this.#ids.set(subject, id)
-    return id
   }
 
   async #reader(id: number | string, subject: string | undefined): Promise<Read> {
@@ -167,6 +177,16 @@ export class RegistrySerde<T> implements Serde<T> {
     }
     return found
   }
+}
+
+/**
+ * Fastify, Express and Koa respond with the `status` of an error. The registry's own 4xx would tell the callers of a
+ * service that their request is at fault, and they would not repeat it.
+ */
+function failAsGateway(cause: unknown): never {
+  if (!(cause instanceof RegistryFailed) || cause.status < 400 || cause.status >= 500) throw cause
+  const { message, errorCode, retriable, advice } = cause
+  throw new RegistryFailed(message, 502, errorCode, { cause, retriable, advice })
 }
 
 function encode(writer: SchemaWriter, value: unknown): Buffer | Promise<Buffer> {

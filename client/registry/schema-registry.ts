@@ -102,7 +102,7 @@ export class SchemaRegistry {
 
   /** @throws InvalidArgument naming the setting */
   constructor(options: SchemaRegistryOptions) {
-    const { url, auth, tls, ...others } = options
+    const { url, auth, tls, ...others } = options ?? {}
     this.#urls = registryUrls(url)
     const defaults = {
       timeoutMs: 10_000,

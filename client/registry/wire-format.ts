@@ -40,7 +40,8 @@ export interface Framing {
 /** A magic byte and 16 bytes. */
 const guidBytes = 17
 
-export const schemaHeaderOf = (part: 'key' | 'value'): string => `__${part}_schema_id`
+export const schemaHeaderOf = (part: 'key' | 'value'): string =>
+  part === 'key' ? '__key_schema_id' : '__value_schema_id'
 
 /** Returns null when no schema is named. */
 export function framingOf(
@@ -48,7 +49,8 @@ export function framingOf(
   bytes: Buffer,
   headers: readonly HeaderBytes[],
 ): Framing | null {
-  const header = headers.findLast(({ key }) => key === schemaHeaderOf(part))?.value
+  const name = schemaHeaderOf(part)
+  const header = headers.length === 0 ? undefined : headers.findLast(({ key }) => key === name)?.value
   if (header?.[0] === 1 && header.length >= guidBytes) {
     const framed = Buffer.concat([Buffer.alloc(headerBytes), header.subarray(guidBytes), bytes])
     return { schema: uuidAt(header, 1), framed, addedBytes: framed.length - bytes.length }

@@ -9,17 +9,6 @@ export class TableFailed extends KafkaError {
   }
 }
 
-/** Two different keys have become one, because their serde has rounded an integer. No option may skip or isolate that. */
-export class KeysMerged extends TableFailed {
-  constructor(topic: string) {
-    super(
-      topic,
-      'two keys differ only in integers beyond 2^53, which their serde rounds to the same number',
-      'read the keys with json({ exactIntegers: true })',
-    )
-  }
-}
-
 /** The state of one key is unknown or incomplete. The table's other keys work. */
 export class KeyFailed extends KafkaError {
   override name = 'KeyFailed'
@@ -45,4 +34,4 @@ export class NotWritten extends KafkaError {
   }
 }
 
-keepNames({ TableFailed, KeysMerged, KeyFailed, NotWritten })
+keepNames({ TableFailed, KeyFailed, NotWritten })

@@ -1,17 +1,17 @@
 /** What a table's records mean. Reader and writer both fold the bytes of records here, so they cannot disagree. */
 import { isDeepStrictEqual } from 'node:util'
 import { BoundedMap } from '../../src/base/maps.ts'
+import { parseWithBigints } from '../../src/formats/json-numbers.ts'
 import type { RecordHeader } from '../../src/records/record.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { InvalidArgument } from '../base/errors.ts'
 import { isPromise } from '../base/is-promise.ts'
+import { toJsonText } from '../base/json-text.ts'
 import { toBuffer } from '../base/record.ts'
-import { isSerdeOfKind, ReadContext, type Serde, type SerdeContext, string } from '../base/serdes.ts'
+import { isSerdeOfKind, type Serde, type SerdeContext, string } from '../base/serdes.ts'
 import { partitionOfKey } from '../producer/partitioner.ts'
 import { serialize } from '../typed/typed-records.ts'
-import { differOnlyBeforeRounding, jsonLosses } from './json-losses.ts'
 import { fromText, toCanonicalText, toText } from './state-text.ts'
-import { KeysMerged } from './table-errors.ts'
 import type { TableSettings } from './table-settings.ts'
 
 /** A key's state as text; undefined when the table does not have the key. */
@@ -62,9 +62,8 @@ export class TableModel {
 
   /** The id of a key that the application reads. In exact JSON, 5 and 5n are one key. */
   idOf(key: unknown): string {
-    return isSerdeOfKind(this.#keySerde, 'plain-exact-json')
-      ? (this.encodeKey(key) as EncodedKey).id
-      : this.#idOfDecoded(key)
+    const isJson = isSerdeOfKind(this.#keySerde, 'plain-exact-json')
+    return this.#idOfDecoded(isJson ? parseWithBigints(toJsonText(key, true)) : key)
   }
 
   #idOfDecoded(key: unknown): string {
@@ -105,17 +104,7 @@ export class TableModel {
   }
 
   #contextOf(part: 'key' | 'value', headers: readonly RecordHeader[]): SerdeContext {
-    return new ReadContext(this.settings.topic, part, headers, this.warn)
-  }
-
-  /**
-   * Checks that a key is the one that the table has under its id.
-   * @param stored the bytes of that key, as Latin-1
-   * @throws KeysMerged
-   */
-  checkSameKey(stored: string | undefined, { bytes }: EncodedKey): void {
-    if (this.hasStringKeys || stored === undefined) return
-    if (differOnlyBeforeRounding(stored, bytes.toString('latin1'))) throw new KeysMerged(this.settings.topic)
+    return { topic: this.settings.topic, part, headers }
   }
 
   partitionOf(key: Buffer, count: number): number {
@@ -142,17 +131,8 @@ export class TableModel {
     if (fold === null && given === null) return null
     return andThen(serialize(type, { topic, part }, given), (encoded) => {
       const bytes = toBuffer(encoded, part)
-      if (bytes !== null) this.#checkJson(given, bytes)
       return bytes && Buffer.from(bytes)
     })
-  }
-
-  #checkJson(given: unknown, encoded: Buffer): void {
-    for (const { what, becomes, isSevere } of jsonLosses(given, encoded)) {
-      if (isSevere && this.settings.isStrict)
-        throw new InvalidArgument(`JSON would lose ${what} in an event or value: use lists and plain objects`)
-      this.warnOnce(`${what} in an event or value is stored as JSON, and is read back as ${becomes}`)
-    }
   }
 
   warnOnce(message: string, subject = message): void {

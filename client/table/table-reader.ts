@@ -24,7 +24,7 @@ import type { Drafts } from './drafts.ts'
 import { hasUndeclaredEffect, neededBy } from './event-writers.ts'
 import { Feed } from './feed.ts'
 import { KeyEncodings } from './key-encodings.ts'
-import { KeysMerged, TableFailed } from './table-errors.ts'
+import { TableFailed } from './table-errors.ts'
 import { type Awaitable, andThen, type EncodedKey, type StateText, type TableModel } from './table-model.ts'
 import { type Entry, entryOf, entryOverheadBytes, type KeyDoubt, TablePartition } from './table-partition.ts'
 import type { TableStart } from './table-start.ts'
@@ -406,7 +406,6 @@ export class TableReader {
       if (isFolding && doubt?.kind === 'failed') return
       const before = (entries.has(key.id) ? entries : state.entries).get(key.id)
       if (before === undefined) this.#checkPartition(state.partition, key)
-      else model.checkSameKey(before.key, key)
       const needed = isFolding ? neededBy(headers, model.settings.name) : null
       if (needed?.name === model.settings.name && needed.version > model.settings.version)
         return this.#failKey(staging, key.id, {
@@ -447,7 +446,6 @@ export class TableReader {
 
   async #skipOrFail(staging: StagedBatch, record: RecordView, error: unknown): Promise<void> {
     this.#cluster.scope.throwIfCancelled()
-    if (error instanceof KeysMerged) throw error
     // A registry that denies access says nothing about the record.
     if (error instanceof RegistryFailed && !isUnknownSchema(error)) throw error
     const { topic, name, skip, fold, isolateKeys = false } = this.#model.settings
@@ -531,7 +529,6 @@ export class TableReader {
       [...this.#feeds.values()].find(({ state }) => state.entries.has(id))?.partition ??
       this.#deletedIn?.get(id) ??
       partition
-    this.#model.checkSameKey(this.#feeds.get(holder)?.state.entries.get(id)?.key, { id, bytes })
     if (holder !== partition)
       throw new TableFailed(
         topic,

@@ -152,7 +152,6 @@ export class TableStart {
           )
         const text = migrate === null ? saved : model.textOf(migrated)
         if (text === undefined) throw new Error('migrate has returned undefined')
-        model.checkSameKey(state.entries.get(key.id)?.key, key)
         check(state, key)
         state.set(key.id, entryOf(key, text))
       }

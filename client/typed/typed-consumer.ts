@@ -11,7 +11,6 @@ import type { CallableJobHandler } from '../share/record-lock.ts'
 import type { ShareConsumer } from '../share/share-consumer.ts'
 import {
   asUnavailable,
-  type Deserializing,
   deserialize,
   isFaultOfRecord,
   isUnknownSchema,
@@ -30,7 +29,7 @@ export class TypedConsumer<T extends TopicTypes, N extends TopicName<T>>
 {
   /** The same consumer without types. */
   readonly consumer: Consumer
-  readonly #types: Deserializing
+  readonly #topics: T
   readonly #onDeserializationError: DeserializationErrorHandler | undefined
 
   /** Use `client.typed(topics).consumer()`. */
@@ -38,10 +37,9 @@ export class TypedConsumer<T extends TopicTypes, N extends TopicName<T>>
     consumer: Consumer,
     topics: T,
     onDeserializationError: DeserializationErrorHandler | undefined,
-    warn?: Deserializing['warn'],
   ) {
     this.consumer = consumer
-    this.#types = { topics, warn }
+    this.#topics = topics
     this.#onDeserializationError = onDeserializationError
   }
 
@@ -103,7 +101,7 @@ export class TypedConsumer<T extends TopicTypes, N extends TopicName<T>>
    */
   async run(handler: Handler<TypedDeliveredRecord<T, N>>, ...extra: never[]): Promise<void> {
     refuseOptions(extra)
-    return this.consumer.runDecoded(handler, decoderOf(this.#types, this.#onDeserializationError))
+    return this.consumer.runDecoded(handler, decoderOf(this.#topics, this.#onDeserializationError))
   }
 
   commit(offsets?: readonly (OffsetToCommit & PartitionOf<N>)[], options: CallOptions = {}): Promise<void> {
@@ -152,7 +150,7 @@ export class TypedConsumer<T extends TopicTypes, N extends TopicName<T>>
     record: ConsumerRecord,
     onBadRecord: () => void,
   ): TypedRecord<T, N> | Promise<TypedRecord<T, N> | null> {
-    const typed = deserialize<TypedRecord<T, N>>(this.#types, record)
+    const typed = deserialize<TypedRecord<T, N>>(this.#topics, record)
     if (!(typed instanceof Promise)) return typed
     return typed.catch((error: unknown) => {
       if (!isFaultOfRecord(error)) throw error
@@ -163,7 +161,7 @@ export class TypedConsumer<T extends TopicTypes, N extends TopicName<T>>
     })
   }
 
-  /** @param decode returns null to skip the item */
+  /** @param decode never throws; its promise rejects, or resolves with null to skip the item */
   #iterator<I, O>(
     items: AsyncIterator<I>,
     decode: (item: I) => O | Promise<O | null>,
@@ -172,18 +170,33 @@ export class TypedConsumer<T extends TopicTypes, N extends TopicName<T>>
       await items.return?.()
       return { value: undefined, done: true }
     }
-    const next = async (): Promise<IteratorResult<O>> => {
-      for (let item = await items.next(); item.done !== true; item = await items.next()) {
+    // These are no async functions, so that an item with synchronous serdes costs only one more promise.
+    const next = (): Promise<IteratorResult<O>> => {
+      try {
+        return items.next().then(onItem)
+      } catch (error) {
+        return Promise.reject(error)
+      }
+    }
+    const onItem = (item: IteratorResult<I>): IteratorResult<O> | Promise<IteratorResult<O>> => {
+      if (item.done === true) return { value: undefined, done: true }
+      const value = decode(item.value)
+      return value instanceof Promise ? firstKept(value) : { value, done: false }
+    }
+    const firstKept = async (first: Promise<O | null>): Promise<IteratorResult<O>> => {
+      for (let decoding: O | Promise<O | null> = first; ; ) {
         try {
-          const value = await decode(item.value)
+          const value = await decoding
           if (value !== null) return { value, done: false }
         } catch (error) {
           // `for await` does not leave an iterator that throws.
           await leave()
           throw error
         }
+        const item = await items.next()
+        if (item.done === true) return { value: undefined, done: true }
+        decoding = decode(item.value)
       }
-      return { value: undefined, done: true }
     }
     return {
       next: () => this.consumer.handOver(next()),
@@ -203,12 +216,12 @@ export type TypedShareRecord<
 export class TypedShareConsumer<T extends TopicTypes, N extends TopicName<T>> {
   /** For everything that has no types, such as `assignment`. */
   readonly consumer: ShareConsumer
-  readonly #types: Deserializing
+  readonly #topics: T
 
   /** Use `client.typed(topics).shareConsumer()`. */
-  constructor(consumer: ShareConsumer, topics: T, warn?: Deserializing['warn']) {
+  constructor(consumer: ShareConsumer, topics: T) {
     this.consumer = consumer
-    this.#types = { topics, warn }
+    this.#topics = topics
   }
 
   /**
@@ -220,7 +233,7 @@ export class TypedShareConsumer<T extends TopicTypes, N extends TopicName<T>> {
     ...extra: never[]
   ): Promise<void> {
     refuseOptions(extra)
-    return this.consumer.runDecoded(handler, decoderOf(this.#types, undefined))
+    return this.consumer.runDecoded(handler, decoderOf(this.#topics, undefined))
   }
 
   close(options: { timeoutMs?: number } = {}): Promise<void> {
@@ -240,9 +253,9 @@ function withRecords<T extends TopicTypes, N extends TopicName<T>>(
 }
 
 /** Turns the errors of serdes into those by which `run` decides what becomes of the record. */
-function decoderOf<R>(types: Deserializing, onError: DeserializationErrorHandler | undefined): Decoder<R> {
+function decoderOf<R>(topics: TopicTypes, onError: DeserializationErrorHandler | undefined): Decoder<R> {
   return (record) => {
-    const typed = deserialize<R>(types, record)
+    const typed = deserialize<R>(topics, record)
     if (!(typed instanceof Promise)) return typed
     return typed.catch((error: unknown) => {
       if (!isFaultOfRecord(error)) throw asUnavailable(error)

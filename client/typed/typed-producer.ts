@@ -49,6 +49,8 @@ type UnserializedRecord = Omit<ProducerRecord, 'key' | 'value'> & {
   readonly value: unknown
 }
 
+const noOptions = {}
+
 /** Serializes records and sends them in the order of the calls, although serdes may take their time. */
 class TypedSender<T extends TopicTypes> {
   readonly #target: Pick<Producer, 'send' | 'sendAll'>
@@ -70,15 +72,21 @@ class TypedSender<T extends TopicTypes> {
   }
 
   /** @throws SerdeFailed when the key or the value cannot be serialized; otherwise like `Producer.send` */
-  async send<N extends TopicName<T>>(
+  send<N extends TopicName<T>>(
     topic: N,
     value: ValueInputOf<T[N]>,
     ...rest: OptionalIfEmpty<SendOptions<T[N]>>
   ): Promise<RecordMetadata> {
-    // The producer refuses fields that a record does not have.
-    const { signal, ...fields } = (rest[0] ?? {}) as SendOptions<TopicType>
-    const record = this.#serialize({ ...fields, topic, value })
-    return this.inTurn(record, (serialized) => this.#target.send(serialized, { signal }))
+    // This is no async function, so that a record with synchronous serdes costs no additional promise.
+    try {
+      const options = (rest[0] ?? noOptions) as SendOptions<TopicType>
+      const record = this.#serialize(topic, value, options, 'signal')
+      const { signal } = options
+      if (this.#pending === 0 && !(record instanceof Promise)) return this.#target.send(record, { signal })
+      return this.inTurn(record, (serialized) => this.#target.send(serialized, { signal }))
+    } catch (error) {
+      return Promise.reject(error)
+    }
   }
 
   /**
@@ -97,19 +105,29 @@ class TypedSender<T extends TopicTypes> {
   ): ProducerRecord[] | Promise<ProducerRecord[]> {
     // Check all topics first: throwing halfway would leave the promises of earlier records without a handler.
     for (const { topic } of records) declaredType(this.#topics, topic)
-    const all = records.map((record) => this.#serialize(record))
+    const all = records.map((record) => this.#serialize(record.topic, record.value, record))
     return all.some((record) => record instanceof Promise)
       ? Promise.all(all.map(async (record) => record))
       : (all as ProducerRecord[])
   }
 
-  #serialize(record: UnserializedRecord): ProducerRecord | Promise<ProducerRecord> {
-    const { topic } = record
+  /** @param fields are copied to the record, except for `omitted`. The producer refuses those that a record does not have. */
+  #serialize(
+    topic: string,
+    given: unknown,
+    fields: { readonly key?: unknown },
+    omitted?: string,
+  ): ProducerRecord | Promise<ProducerRecord> {
     const declared = declaredType(this.#topics, topic)
-    const key = serialize(declared, { topic, part: 'key' }, record.key)
-    const value = serialize(declared, { topic, part: 'value' }, record.value)
-    if (!(key instanceof Promise) && !(value instanceof Promise)) return { ...record, key, value }
-    return Promise.all([key, value]).then(([key, value]) => ({ ...record, key, value }))
+    const key = serialize(declared, { topic, part: 'key' }, fields.key)
+    const value = serialize(declared, { topic, part: 'value' }, given)
+    // A literal and a loop are several times faster than a spread on Node 20.
+    const record: Record<string, unknown> = { topic, key, value }
+    for (const name in fields)
+      if (name !== 'topic' && name !== 'key' && name !== 'value' && name !== omitted)
+        record[name] = (fields as Record<string, unknown>)[name]
+    if (!(key instanceof Promise) && !(value instanceof Promise)) return record as unknown as ProducerRecord
+    return Promise.all([key, value]).then(([key, value]) => Object.assign(record, { topic, key, value }))
   }
 
   /** Calls `send` when the records are serialized, and those of all earlier calls have been sent. */

@@ -3,14 +3,7 @@ import { messageOf } from '../../src/base/errors.ts'
 import { InvalidArgument, KafkaError, RegistryFailed, SerdeFailed, SerdeUnavailable } from '../base/errors.ts'
 import { isPromise } from '../base/is-promise.ts'
 import type { Bytes, ConsumerRecord } from '../base/record.ts'
-import {
-  type KeyOf,
-  ReadContext,
-  type SerdeContext,
-  type TopicType,
-  type TopicTypes,
-  type ValueOf,
-} from '../base/serdes.ts'
+import type { KeyOf, SerdeContext, TopicType, TopicTypes, ValueOf } from '../base/serdes.ts'
 import type { ConsumerBatch } from '../consumer/consumer.ts'
 import { type DeliveredRecord, isRejection } from '../handlers/handler.ts'
 
@@ -57,50 +50,69 @@ export function serialize(
 ): Bytes | null | Promise<Bytes | null> {
   const serde = context.part === 'key' ? declared.key : declared.value
   if (serde === undefined) return (given ?? null) as Bytes | null
-  const fail = (cause: unknown) =>
-    Promise.reject(asSerdeError(cause, `cannot serialize the ${context.part} for topic ${context.topic}`))
   try {
     const encoded = serde.serialize(given ?? null, context)
-    return isPromise(encoded) ? Promise.resolve(encoded).catch(fail) : encoded
+    if (!isPromise(encoded)) return encoded
+    return Promise.resolve(encoded).catch((cause: unknown) => failToSerialize(context, cause))
   } catch (cause) {
-    return fail(cause)
+    return failToSerialize(context, cause)
   }
 }
 
-/** What a typed consumer needs of its client. */
-export interface Deserializing {
-  readonly topics: TopicTypes
-  readonly warn: SerdeContext['warn']
+function failToSerialize({ topic, part }: SerdeContext, cause: unknown): Promise<never> {
+  return Promise.reject(asSerdeError(cause, `cannot serialize the ${part} for topic ${topic}`))
 }
 
 /**
  * Returns a typed copy of the record, and a promise only if a serde does or fails. It never throws.
  * @throws KafkaError; `isFaultOfRecord` tells whether another attempt is hopeless
  */
-export function deserialize<R>({ topics, warn }: Deserializing, record: ConsumerRecord): R | Promise<R> {
-  const { topic, partition, offset, headers } = record
-  const raw = { key: record.key, value: record.value }
-  const fail = (cause: unknown) =>
-    Promise.reject(
-      asSerdeError(cause, `cannot deserialize the record at offset ${offset} of ${topic}-${partition}`),
-    )
-  const typed = (key: unknown, value: unknown) =>
-    Object.defineProperty({ ...record, key, value }, 'raw', { value: raw }) as R
+export function deserialize<R>(topics: TopicTypes, record: ConsumerRecord): R | Promise<R> {
+  const { topic, headers } = record
   try {
     const declared = declaredType(topics, topic)
-    const withKey = (key: unknown): R | Promise<R> => {
-      const value = declared.value.deserialize(raw.value, new ReadContext(topic, 'value', headers, warn))
-      return isPromise(value) ? Promise.resolve(value).then((found) => typed(key, found)) : typed(key, value)
-    }
     const key =
       declared.key === undefined
-        ? raw.key
-        : declared.key.deserialize(raw.key, new ReadContext(topic, 'key', headers, warn))
-    const result = isPromise(key) ? Promise.resolve(key).then(withKey) : withKey(key)
-    return result instanceof Promise ? result.catch(fail) : result
+        ? record.key
+        : declared.key.deserialize(record.key, { topic, part: 'key', headers })
+    const typed = isPromise(key)
+      ? Promise.resolve(key).then((found) => withValue<R>(declared, record, found))
+      : withValue<R>(declared, record, key)
+    return typed instanceof Promise
+      ? typed.catch((cause: unknown) => failToDeserialize(record, cause))
+      : typed
   } catch (cause) {
-    return fail(cause)
+    return failToDeserialize(record, cause)
   }
+}
+
+function withValue<R>(declared: TopicType, record: ConsumerRecord, key: unknown): R | Promise<R> {
+  const { topic, headers } = record
+  const value = declared.value.deserialize(record.value, { topic, part: 'value', headers })
+  return isPromise(value)
+    ? Promise.resolve(value).then((found) => typedCopy<R>(record, key, found))
+    : typedCopy<R>(record, key, value)
+}
+
+/** What `run` and snapshot consumers add to a record. */
+interface RecordExtras {
+  deliveryCount?: number
+  state?: object
+}
+
+/** Names each field, because adding `raw` to a spread copy takes three times as long on Node 20. */
+function typedCopy<R>(record: ConsumerRecord & RecordExtras, key: unknown, value: unknown): R {
+  const { topic, partition, offset, timestamp, headers, deliveryCount, state } = record
+  const typed: Record<string, unknown> = { topic, partition, offset, timestamp, key, value, headers }
+  if (deliveryCount !== undefined) typed.deliveryCount = deliveryCount
+  if (state !== undefined) typed.state = state
+  return Object.defineProperty(typed, 'raw', { value: { key: record.key, value: record.value } }) as R
+}
+
+function failToDeserialize({ topic, partition, offset }: ConsumerRecord, cause: unknown): Promise<never> {
+  return Promise.reject(
+    asSerdeError(cause, `cannot deserialize the record at offset ${offset} of ${topic}-${partition}`),
+  )
 }
 
 /** The registry's codes for a subject, a version and a schema that do not exist. */

@@ -19,7 +19,7 @@ import type { EventTableOptions, ValueTableOptions } from '../table/table-settin
 import type { PendingSends } from './pending-sends.ts'
 import { type DeserializationErrorHandler, TypedConsumer, TypedShareConsumer } from './typed-consumer.ts'
 import { TypedProducer } from './typed-producer.ts'
-import { type Deserializing, declaredType, type TopicName } from './typed-records.ts'
+import { declaredType, type TopicName } from './typed-records.ts'
 import { TypedSnapshotConsumer, type TypedStatefulConsumer } from './typed-stateful-consumer.ts'
 
 /** What a typed consumer reads, and what it does with records of other types. */
@@ -73,16 +73,14 @@ export class TypedClient<T extends TopicTypes> {
   /** Like `Client.snapshots`, with a typed consumer. */
   readonly snapshots: TypedSnapshots<T> & Pick<Snapshots, 'series'>
   readonly #topics: T
-  readonly #warn: Deserializing['warn']
   readonly #client: UntypedClient
   readonly #pendingSends: PendingSends
 
   /** Use `client.typed(topics)`. */
-  constructor(client: UntypedClient, topics: T, pendingSends: PendingSends, warn?: Deserializing['warn']) {
+  constructor(client: UntypedClient, topics: T, pendingSends: PendingSends) {
     const { snapshots } = client
     this.#client = client
     this.#topics = topics
-    this.#warn = warn
     this.#pendingSends = pendingSends
     this.snapshots = {
       save: (snapshot, options) => snapshots.save(snapshot, options),
@@ -100,7 +98,7 @@ export class TypedClient<T extends TopicTypes> {
     this.#checkDeclared(options)
     const consumer = await this.#client.snapshots.consumer(options)
     const Typed = 'stateOf' in consumer ? TypedSnapshotConsumer : TypedConsumer
-    return new Typed(consumer, this.#topics, onDeserializationError, this.#warn)
+    return new Typed(consumer, this.#topics, onDeserializationError)
   }
 
   /** Returns a producer whose `send` takes a topic, a value and options such as `key`. */
@@ -117,12 +115,7 @@ export class TypedClient<T extends TopicTypes> {
   ): TypedConsumer<T, N> {
     const { undecodable, onDeserializationError = undecodable, ...others } = options
     this.#checkDeclared(others)
-    return new TypedConsumer<T, N>(
-      this.#client.consumer(others),
-      this.#topics,
-      onDeserializationError,
-      this.#warn,
-    )
+    return new TypedConsumer<T, N>(this.#client.consumer(others), this.#topics, onDeserializationError)
   }
 
   /** Returns a worker for a queue of declared topics. */
@@ -130,7 +123,7 @@ export class TypedClient<T extends TopicTypes> {
     options: ShareConsumerOptions & { readonly topics: readonly N[] },
   ): TypedShareConsumer<T, N> {
     this.#checkDeclared(options)
-    return new TypedShareConsumer<T, N>(this.#client.shareConsumer(options), this.#topics, this.#warn)
+    return new TypedShareConsumer<T, N>(this.#client.shareConsumer(options), this.#topics)
   }
 
   /** Like `Client.table`, with the keys and the events or values that the topic declares. */

@@ -45,31 +45,49 @@ export function numberLiteral(value: unknown): string | null {
 /** Turns marked numbers back into literals. @param text the result of JSON.stringify */
 export const withNumbers = (text: string): string => (text.includes(mark) ? text.replace(marked, '$1') : text)
 
+/** Deeper values take the slow path, which does not depend on the walk. */
+const walkDepthMax = 100
+
 /** Like JSON.parse, but integers beyond 2^53 are bigints. */
 export function parseWithBigints(text: string): unknown {
   const json: unknown = JSON.parse(text)
-  if (!/\d{16}/.test(text)) return json
-  return JSON.parse(markNumbers(text), (_, value: unknown) => {
-    const literal = typeof value === 'string' ? numberLiteral(value) : null
-    if (literal === null) return value
-    return Number.isSafeInteger(Number(literal)) ? Number(literal) : BigInt(literal)
-  })
+  // A walk costs less than a search of the text, and long fractions and digits in strings do not mislead it.
+  if (!mayBeRounded(json, 0)) return json
+  const markedText = markNumbers(text)
+  return markedText === text ? json : withBigints(JSON.parse(markedText))
 }
 
-/** @param check is called with each number */
-export function stringifyWithBigints(json: unknown, check?: (value: number) => void): string {
-  const text = JSON.stringify(json, (_, value) => {
-    if (typeof value === 'number') check?.(value)
-    return typeof value === 'bigint' ? mark + value : value
-  })
+function mayBeRounded(json: unknown, depth: number): boolean {
+  if (typeof json === 'number') return Math.abs(json) > Number.MAX_SAFE_INTEGER
+  if (typeof json !== 'object' || json === null) return false
+  if (depth > walkDepthMax) return true
+  if (Array.isArray(json)) {
+    for (const item of json) if (mayBeRounded(item, depth + 1)) return true
+    return false
+  }
+  for (const name in json) if (mayBeRounded((json as Record<string, unknown>)[name], depth + 1)) return true
+  return false
+}
+
+/** Replaces the marked integers in place. */
+function withBigints(json: unknown): unknown {
+  if (typeof json === 'string') {
+    const literal = numberLiteral(json)
+    if (literal === null) return json
+    return Number.isSafeInteger(Number(literal)) ? Number(literal) : BigInt(literal)
+  }
+  if (typeof json !== 'object' || json === null) return json
+  const parts = json as Record<string, unknown>
+  for (const name of Object.keys(parts)) parts[name] = withBigints(parts[name])
+  return parts
+}
+
+/** Like JSON.stringify, but bigints are written as integers. */
+export function stringifyWithBigints(
+  json: unknown,
+  replace: (value: unknown) => unknown = (same) => same,
+): string {
+  const text = JSON.stringify(json, (_, value) => (typeof value === 'bigint' ? mark + value : replace(value)))
   // Like JSON.stringify, it has no text for undefined or a function.
   return text && withNumbers(text)
-}
-
-/** Whether JSON has an integer that JavaScript reads as a different one. */
-export function hasRoundedInteger(text: string): boolean {
-  // 2^53 has 16 digits, and begins with 9. The lookbehind spares most fractions and strings the slower search.
-  if (!/(?<![\d."])(?:9\d{15}|\d{17})/.test(text)) return false
-  for (const [token] of text.matchAll(tokens)) if (isLongInteger(token) && isRewritten(token)) return true
-  return false
 }

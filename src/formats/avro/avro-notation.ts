@@ -173,6 +173,8 @@ export function describe(value: unknown): string {
   if (typeof value === 'number' || typeof value === 'boolean' || value === null) return `${value}`
   if (ArrayBuffer.isView(value)) return `${value.byteLength} bytes`
   if (Array.isArray(value)) return 'an array'
+  if (Object.prototype.toString.call(value) === '[object Date]')
+    return Number.isNaN(Number(value)) ? 'an invalid Date' : 'a Date'
   return typeof value === 'object' ? 'an object' : typeof value
 }
 

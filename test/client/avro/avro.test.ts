@@ -100,7 +100,8 @@ t.test('writers and readers with different versions of a schema', async (t) => {
   const broken = avro(registry, { ...order, fields: [{ name: 'id', type: 'int' }] } as const)
   const refused = await failure(async () => broken.serialize({ id: 1 }, context))
   t.type(refused, RegistryFailed)
-  t.match(refused, { status: 409, errorCode: 409, retriable: false, advice: /compatible/ })
+  t.match(refused, { errorCode: 409, retriable: false, advice: /compatible/ })
+  t.match(refused, { status: 502, cause: { status: 409 } }, 'a web framework responds with `status`')
   t.match(await failure(async () => broken.deserialize(old, context)), {
     code: 'SERDE_FAILED',
     message: /schema 1 cannot/,

@@ -1,7 +1,10 @@
+import { isDeepStrictEqual } from 'node:util'
+import { runInNewContext } from 'node:vm'
 import t from 'tap'
 import * as v from 'valibot'
 import { z } from 'zod'
 import { json, type Serde } from '../../../client/client.ts'
+import fc from '../../support/fast-check.ts'
 import { failure } from '../failure.ts'
 
 const context = { topic: 'orders', part: 'value' } as const
@@ -31,8 +34,7 @@ for (const [name, serde] of Object.entries(serdes)) {
     const order = { lines: [{ count: 1 }] }
     t.strictSame(await serde.deserialize(await serde.serialize(order, context), context), order)
     const wrong = { code: 'SERDE_FAILED', message: /^lines\.1\.count: / }
-    // JSON turns NaN into null, which no reader would accept.
-    t.match(await failure(() => serde.serialize({ lines: [{ count: 1 }, { count: NaN }] }, context)), wrong)
+    t.match(await failure(() => serde.serialize({ lines: [{ count: 1 }, {} as never] }, context)), wrong)
     t.match(await failure(() => serde.deserialize(Buffer.from('{"lines":[{"count":1},{}]}'), context)), wrong)
   })
 }
@@ -53,8 +55,8 @@ t.test('a function checks both ways, and anything else is refused', async (t) =>
 const rows =
   '{"id":1800000000000000001,"parts":[-9007199254740993,9007199254740991,0.5],"text":"1800000000000000001"}'
 
-t.test('exactIntegers reads and writes integers beyond 2^53 as bigints', async (t) => {
-  const serde = json({ exactIntegers: true })
+t.test('integers beyond 2^53 are read and written as bigints', async (t) => {
+  const serde = json()
   const row = await serde.deserialize(Buffer.from(rows), context)
   t.strictSame(row, {
     id: 1800000000000000001n,
@@ -63,21 +65,84 @@ t.test('exactIntegers reads and writes integers beyond 2^53 as bigints', async (
   })
   t.equal(String(await serde.serialize(row, context)), rows)
   t.throws(() => serde.serialize(undefined, context), /cannot represent undefined/)
-  const checked = json(z.bigint(), { exactIntegers: true })
+  const checked = json(z.bigint())
   t.equal(await checked.deserialize(await checked.serialize(2n ** 63n, context), context), 2n ** 63n)
   for (const options of [{ exactIntegers: 1 }, { exactIntegers: true, exact: true }])
     t.throws(() => json(options as never), { code: 'INVALID_ARGUMENT' })
 })
 
-t.test('without exactIntegers, the first rounded integer causes a warning', async (t) => {
-  const warnings: string[] = []
+t.test('without exactIntegers, every number is a double', async (t) => {
+  const serde = json({ exactIntegers: false })
+  t.strictSame(serde.deserialize(Buffer.from(rows), context), JSON.parse(rows))
+  t.equal(String(await serde.serialize([2 ** 60], context)), '[1152921504606847000]')
+  t.throws(() => serde.serialize({ id: 1n }, context), /id is a bigint/)
+})
+
+t.test('any JSON with bigints comes back, at any depth', async (t) => {
+  const long = fc.bigInt({ min: 2n ** 53n, max: 2n ** 80n })
+  const { value } = fc.letrec((tie) => ({
+    value: fc.oneof(
+      { maxDepth: 4 },
+      fc.maxSafeInteger(),
+      long,
+      long.map((n) => -n),
+      long.map((n) => `"${n}\\`),
+      fc.constantFrom(0.1 + 0.2, 1e21, 1.2345678901234567e-200, null, true),
+      fc.array(tie('value'), { maxLength: 4 }),
+      fc.dictionary(
+        fc.constantFrom('a', '__proto__', 'toJSON', 'constructor', `${2n ** 60n}`),
+        tie('value'),
+        {
+          noNullPrototype: true,
+        },
+      ),
+    ),
+  }))
   const serde = json()
-  const read = (text: string) =>
-    serde.deserialize(Buffer.from(text), { ...context, warn: (message) => warnings.push(message) })
-  read(`[9007199254740991,0.30000000000000004,"a 1800000000000000001",${2 ** 60}]`)
-  t.strictSame(warnings, [])
-  for (const text of [rows, rows]) t.strictSame(read(text), JSON.parse(text))
-  t.match(warnings, [/value of topic orders was rounded.*exactIntegers/])
+  const again = (given: unknown) => serde.deserialize(serde.serialize(given, context) as Buffer, context)
+  fc.assert(fc.property(value, (given) => isDeepStrictEqual(again(given), given)))
+  const deep = Array.from({ length: 300 }).reduce((inner) => [inner], 2n ** 60n + 1n)
+  t.ok(isDeepStrictEqual(again(deep), deep))
+})
+
+t.test('what JSON would lose is refused, wherever it is', async (t) => {
+  class Cart {
+    constructor(readonly part: unknown) {}
+  }
+  const lost: [unknown, RegExp][] = [
+    [new Set(), /a Set/],
+    [new (class extends Map {})(), /a Map/],
+    [runInNewContext('new Map([[1, 2]])'), /a Map/],
+    [/a/, /a RegExp/],
+    [Object.assign(new TypeError('declined'), { code: 1 }), /an Error/],
+    [Buffer.of(1), /binary data/],
+    [new Float32Array(1), /binary data/],
+    [new ArrayBuffer(1), /binary data/],
+    [Promise.resolve(), /an instance of Promise/],
+    [NaN, /NaN/],
+    [Object(NaN), /NaN/],
+    [-Infinity, /-Infinity/],
+  ]
+  for (const serde of [json(), json({ exactIntegers: false })])
+    for (const [part, message] of lost)
+      for (const value of [part, [1, part], new Cart(part), { toJSON: () => ({ part }) }])
+        t.throws(() => serde.serialize(value, context), { code: 'SERDE_FAILED', message })
+  t.throws(() => json().serialize({ items: new Set() }, context), /items is a Set.*convert it to an array/)
+})
+
+t.test('Dates, toJSON and undefined are written as JSON.stringify writes them', async (t) => {
+  const tags = Object.assign(new Set(['a']), { toJSON: () => ['a'] })
+  const dated = { at: new Date(0), absent: undefined, list: [undefined], bare: Object.create(null) }
+  for (const value of [dated, { ...dated, tags, url: new URL('http://localhost/') }, { type: 'Buffer' }])
+    t.equal(String(await json().serialize(value, context)), JSON.stringify(value))
+  const cycle: unknown[] = []
+  cycle.push(cycle, cycle)
+  t.throws(() => json().serialize(cycle, context), /circular/)
+})
+
+t.test('bytes that are not UTF-8 are refused', async (t) => {
+  t.throws(() => json().deserialize(Buffer.from('"caf\xe9"', 'latin1'), context), /not valid UTF-8/)
+  t.equal(json().deserialize(Buffer.from('"\ufffd"'), context), '\ufffd')
 })
 
 t.test('json works as the callback of map', async (t) => {
@@ -85,8 +150,8 @@ t.test('json works as the callback of map', async (t) => {
   t.equal(await serde?.deserialize(Buffer.from('1'), context), 1)
 })
 
-t.test('exactIntegers refuses a number that would pass for an exact integer', async (t) => {
-  const serde = json({ exactIntegers: true })
+t.test('a number that would pass for an exact integer is refused', async (t) => {
+  const serde = json()
   for (const id of [2 ** 53, -1.8e18]) t.throws(() => serde.serialize({ id }, context), /pass a bigint/)
   const numbers = [Number.MAX_SAFE_INTEGER, 0.1, 1e21, -6.02e23]
   t.strictSame(await serde.deserialize(await serde.serialize(numbers, context), context), numbers)

@@ -6,6 +6,7 @@ import * as v from 'valibot'
 import { z } from 'zod'
 import { avro } from '../../../client/avro/avro.ts'
 import { SchemaRegistry, type Serde } from '../../../client/client.ts'
+import { isSerdeOutage } from '../../../client/handlers/handler.ts'
 import { jsonSchema } from '../../../client/json-schema/json-schema.ts'
 import { protobuf } from '../../../client/protobuf/protobuf.ts'
 import { startHttp } from '../../services/http/fixture.ts'
@@ -166,6 +167,28 @@ t.test('an unavailable registry is not the fault of a value', async (t) => {
   const bytes = Buffer.from([0, 0, 0, 0, 1, 0])
   for (const serde of [avro(down), protobuf(down), jsonSchema(down)])
     t.match(await failure(read(serde, bytes)), { code: 'REGISTRY_FAILED', retriable: true })
+})
+
+t.test("a serde does not pass on the registry's 4xx, with which a web framework would respond", async (t) => {
+  const server = await RegistryServer.listen(t)
+  const serde = jsonSchema(new SchemaRegistry({ url: server.url, attemptsMax: 1 }), {})
+  for (const status of [401, 403, 404, 409, 422, 429]) {
+    server.fault = () => ({ status, body: '{"error_code":7}' })
+    for (const failed of [write(serde, 'orders', 1), read(serde, Buffer.from([0, 0, 0, 0, 1, 0x31]))].map(
+      failure,
+    )) {
+      const error = await failed
+      t.match(error, { code: 'REGISTRY_FAILED', status: 502, errorCode: 7, cause: { status } })
+      t.equal(isSerdeOutage(error), [401, 403, 429].includes(status))
+    }
+  }
+})
+
+t.test('a missing url and an invalid Date are named', async (t) => {
+  for (const options of [undefined, {}, { url: null }, { url: [undefined] }, { url: 8081 }])
+    t.throws(() => new SchemaRegistry(options as never), { code: 'INVALID_ARGUMENT', message: /^url must/ })
+  const serde = avro(registry, { type: 'long', logicalType: 'timestamp-millis' })
+  await t.rejects(write(serde, 'times', new Date('junk')), /not an invalid Date/)
 })
 
 t.test('a zod object can gain an optional property, and old readers accept the new values', async (t) => {

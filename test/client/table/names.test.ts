@@ -2,7 +2,7 @@
 /** Several services and versions on one topic, and the mistakes that they make. */
 import { mock } from 'node:test'
 import t from 'tap'
-import { type Client, json, KafkaError, partitionOfKey } from '../../../client/client.ts'
+import { type Client, KafkaError, partitionOfKey } from '../../../client/client.ts'
 import { TableSeries } from '../../../client/table/table-series.ts'
 import { openStock, simulatedTests, topic } from './fixture.ts'
 
@@ -287,20 +287,4 @@ test('no option hides the keys that were produced before partitions were added',
   for (const options of [{ skip: () => true }, { isolateKeys: true }])
     await t.rejects(openStock(client, options), /belongs in partition/)
   t.equal((await openStock(client, { partitionOf: (key) => partitionOfKey(key, 1) })).size, 4)
-})
-
-test('a strict table refuses what JSON would empty, and a Date is reported once', async (t, {
-  client,
-  logged,
-  sleep,
-}) => {
-  const table = await client.typed({ stock: { value: json() } }).table(topic, { isolateKeys: true })
-  for (const value of [new Set([1]), [new Map([[1, 2]])], /a/])
-    await t.rejects(table.put('a', { value }), /JSON would lose/)
-  await table.put('a', new Date(0))
-  await sleep('61s')
-  await table.put('a', new Date(0))
-  t.equal(table.get('a'), '1970-01-01T00:00:00.000Z')
-  await table.put('a', [new Error('declined'), new Set()])
-  t.match(logged, [/a Date .* as a string/, /an Error .* as {}/, /a Set .* as {}/])
 })

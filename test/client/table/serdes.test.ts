@@ -67,51 +67,89 @@ test('an unavailable serde delays the table, and skips nothing', async (t, { cli
 })
 
 for (const partitions of [1, 4])
-  test(`JSON keys beyond 2^53 never merge rows in ${partitions} partitions`, async (t, {
-    client,
-    logged,
-  }) => {
+  test(`JSON keys beyond 2^53 stay apart in ${partitions} partitions`, async (t, { client }) => {
     const ids = Array.from({ length: 10 }, (_, i) => 1_800_000_000_000_000_001n + BigInt(i))
-    const open = (key: Serde<{ id: bigint | number }>) =>
-      client
-        .typed({ users: { key, value: json<number>() } })
-        .table('users', { partitions, isolateKeys: true, skip: () => true })
-    const exact = await open(json({ exactIntegers: true }))
-    await exact.put({ id: ids[0] ?? 0 }, 0)
-    const rounding = await open(json())
-    t.equal(rounding.get({ id: 1.8e18 }), 0)
-    t.match(logged, [/key of topic users was rounded/])
-    await Promise.all(ids.map((id, i) => exact.put({ id }, i)))
-    t.strictSame([exact.size, exact.get({ id: ids[7] ?? 0 })], [10, 7])
-    const merged = { code: 'TABLE_FAILED', message: /integers beyond 2\^53/, advice: /exactIntegers/ }
-    t.match(await rounding.closed, merged)
-    await t.rejects(open(json()), merged)
+    const typed = client.typed({ users: { key: json<{ id: bigint }>(), value: json<number>() } })
+    const writer = await typed.table('users', { partitions })
+    await Promise.all(ids.map((id, i) => writer.put({ id }, i)))
+    for (const users of [writer, await typed.table('users')])
+      t.strictSame([users.size, ids.map((id) => users.get({ id }))], [10, [...ids.keys()]])
   })
 
-test('keys whose large integers are swapped do not merge', async (t, { client }) => {
-  await client.table('follows')
-  const [a, b] = ['1800000000000000001', '1800000000000000002']
-  const keys = [`{"from":${a},"to":${b}}`, `{"from":${b},"to":${a}}`]
-  await client.producer().sendAll(keys.map((key) => ({ topic: 'follows', key, value: '1' })))
-  const typed = client.typed({ follows: { key: json(), value: json() } })
-  await t.rejects(typed.table('follows'), { code: 'TABLE_FAILED', advice: /exactIntegers/ })
-})
-
-test('an exact JSON key is found as it was written', async (t, { client }) => {
-  const key = json<{ id: bigint | number }>({ exactIntegers: true })
+test('a JSON key is found as it was written, and a number that may be rounded is refused', async (t, {
+  client,
+}) => {
+  const key = json<{ id: bigint | number }>()
   const users = await client.typed({ users: { key, value: json<number>() } }).table('users')
   await t.rejects(users.put({ id: 1e18 }, 1), /pass a bigint/)
+  t.throws(() => users.get({ id: 1e18 }), /pass a bigint/)
   for (const id of [5n, 6]) {
     await users.put({ id }, 1)
     t.strictSame([users.get({ id: BigInt(id) }), users.has({ id: Number(id) })], [1, true])
   }
 })
 
-test("a typed consumer warns of rounding with the client's logger", async (t, { client, logged }) => {
-  await client.producer().send({ topic: 'users', value: '1800000000000000001' })
-  const users = client.typed({ users: { value: json() } })
-  for await (const _ of users.consumer({ topics: ['users'], from: 'beginning' })) break
-  t.match(logged, [/value of topic users was rounded/])
+test('an update keeps the large integers of other fields, and refuses what JSON would lose', async (t, {
+  client,
+  cluster,
+  logged,
+}) => {
+  const users = await client.table<object>('users')
+  await client.producer().send({ topic: 'users', key: 'ada', value: '{"id":1800000000000000001}' })
+  await users.update('ada', (user) => ({ ...user, at: new Date(0) }))
+  for (const part of [new Set([1]), [new Map([[1, 2]])], /a/, new Error('declined'), NaN])
+    await t.rejects(users.put('ada', { part }), /JSON cannot hold/)
+  const stored = await cluster.records('users', { encoding: 'utf8' })
+  t.equal(stored.at(-1)?.value, '{"id":1800000000000000001,"at":"1970-01-01T00:00:00.000Z"}')
+  t.strictSame(logged, [])
+})
+
+test('keys that were written as doubles keep their bytes, partitions and states', async (t, {
+  client,
+  cluster,
+}) => {
+  const fold = { initial: () => 0, evolve: (count: number) => count + 1, partitions: 4 }
+  const open = (exactIntegers: boolean) =>
+    client
+      .typed({ visits: { key: json<{ id: number | bigint }>({ exactIntegers }), value: json() } })
+      .table('visits', { ...fold, snapshot: { name: 'counts', every: 1 } })
+  const doubles = [5, 2 ** 53, 2 ** 60, -(2 ** 63), 1e20, 1e21, 6.02e23]
+  const before = await open(false)
+  await Promise.all(doubles.map((id) => before.update({ id }, () => [1])))
+  await before.close()
+  const after = await open(true)
+  // JSON has the shortest digits of a double, which are not those of BigInt(id).
+  const ids = doubles.map((id) => (Math.abs(id) < 1e21 ? BigInt(String(id)) : id))
+  t.strictSame(
+    await Promise.all(ids.map((id) => after.update({ id }, () => [1]))),
+    ids.map(() => 2),
+  )
+  const stored = await cluster.records('visits', { encoding: 'utf8' })
+  t.equal(new Set(stored.map(({ key, partition }) => `${key} ${partition}`)).size, doubles.length)
+})
+
+test('a table whose evolve now gets bigints continues with a new version, or without exact integers', async (t, {
+  client,
+}) => {
+  type Deposit = { wei: number | bigint }
+  const rounding = client.typed({ wallets: { value: json<Deposit>({ exactIntegers: false }) } })
+  const openOld = () =>
+    rounding.table('wallets', {
+      initial: () => 0,
+      evolve: (sum, { wei }) => sum + Number(wei),
+      snapshot: { name: 'balances', every: 1 },
+    })
+  for (const expected of [1e18, 2e18]) {
+    const old = await openOld()
+    t.equal(await old.update('ada', () => [{ wei: 1e18 }]), expected)
+    await old.close()
+  }
+  const exact = await client.table('wallets', {
+    initial: () => 0n,
+    evolve: (sum, { wei }: Deposit) => sum + BigInt(wei),
+    snapshot: { name: 'balances', every: 1, version: 2, migrate: (sum: number) => BigInt(sum) },
+  })
+  t.equal(await exact.update('ada', () => [{ wei: 10n ** 18n + 1n }]), 3n * 10n ** 18n + 1n)
 })
 
 test(
