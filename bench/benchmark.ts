@@ -1,4 +1,4 @@
-/** What a benchmark is. bench.ts lists them, and docs/internals/benchmarks.md describes the method. */
+/** What a benchmark is. bench.ts lists them, and docs/reference/performance.md describes the method. */
 
 /** What one turn has measured, by metric. The name of a metric includes its unit. */
 export type Sample = Readonly<Record<string, number>>

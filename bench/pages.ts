@@ -52,10 +52,10 @@ function dayTable(): string {
   return [withSource(pairs, ['production'], rows), ...notesOn(saved('production'))].join('\n\n')
 }
 
-/** Connections and memory hardly differ between the phases, so they are shown for the idle one alone. */
+/** Shows the costs of an idle cluster, and how long each disruption lasts. */
 function scaleTable(): string {
   const rows = saved('scale').filter(
-    ({ scenario, metric }) => scenario.name === 'idle' || !/connections|MB/.test(metric),
+    ({ scenario, metric }) => scenario.name === 'idle' || metric.startsWith('until'),
   )
   return table(['scale'], rows)
 }
@@ -122,18 +122,13 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
     'table-starts': () => tableOf('tables', /./, /^start/),
     migrate: () => tableOf('migrate'),
     restart: () => tableOf('restart', /start after|MB when/, /partitions/),
-    queues: () => tableOf('queues', /jobs\/s|p99/, /^(backlog|live|workers|due|shuffled)$/),
-  },
-  'docs/internals/benchmarks.md': {
-    costs: () => tableOf('defaults', /^CPU µs|client|compiler/),
-    syscalls: () => tableOf('defaults', /request/, /^(java-1|java-100|three-100)$/),
+    queues: () => tableOf('queues', /jobs\/s|p50|p99/, /^(backlog|live|workers|due|shuffled)$/),
     start: () =>
       table(['start', 'restart'], [...saved('start', /./, /three/), ...saved('restart', /./, /log/)]),
     brokers: () => tableOf('brokers', /requests/, /two/),
     overhead: () => tableOf('brokers', /memory|connections/, /overhead/),
     scale: scaleTable,
     client: () => [tableOf('client', /CPU/), tableOf('client', /records\/s/, /1024$/)].join('\n\n'),
-    queues: () => tableOf('queues', /p50/, /^(due|shuffled)$/),
     disk: () =>
       table(['defaults', 'production'], ratesWith(bareDisk, [...rates(), ...operations()]), [
         'lograft',

@@ -1,4 +1,4 @@
-/** Documents and comments name files, sections and rules (R-07, docs/internals/reliability.md): all of them must exist. */
+/** Documents and comments name files, sections and rules (R-07, docs/internals/consensus.md#rules): all of them must exist. */
 import { readFileSync, statSync } from 'node:fs'
 import { dirname, join, posix, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -71,9 +71,14 @@ t.test('links to sections name a heading', async (t) => {
       (text.match(/^#+ .*/gm) ?? []).map((heading) => `${path}#${anchorOf(heading)}`),
     ),
   )
-  const wrong = pages.flatMap(({ path, text }) =>
-    [...text.matchAll(/\]\((?!https?:)([^)#\s]*)(#[^)\s]+)/g)]
-      .map(([, file = '', anchor]) => `${file === '' ? path : posix.join(dirname(path), file)}${anchor}`)
+  const linksIn = (path: string, text: string): string[] =>
+    path.endsWith('.md')
+      ? [...text.matchAll(/\]\((?!https?:)([^)#\s]*)(#[^)\s]+)/g)].map(
+          ([, file = '', anchor]) => `${file === '' ? path : posix.join(dirname(path), file)}${anchor}`,
+        )
+      : (proseOf({ path, text }).match(/docs\/[\w/-]+\.md#[\w-]+/g) ?? [])
+  const wrong = texts.flatMap(({ path, text }) =>
+    linksIn(path, text)
       .filter((target) => !sections.has(target))
       .map((target) => `${path} links to ${target}`),
   )
@@ -81,7 +86,7 @@ t.test('links to sections name a heading', async (t) => {
 })
 
 t.test('rules that are cited exist, and design pages are cited by path', async (t) => {
-  const rules = new Set(readFileSync(join(root, 'docs/internals/reliability.md'), 'utf8').match(/R-\d\d/g))
+  const rules = new Set(readFileSync(join(root, 'docs/internals/consensus.md'), 'utf8').match(/R-\d\d/g))
   const wrong = texts.flatMap((file) =>
     [...proseOf(file).matchAll(/\bR-\d\d\b|\b[Dd]ecisions? \d+\b/g)]
       .filter(([cited]) => !rules.has(cited))

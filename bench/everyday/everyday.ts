@@ -1,4 +1,4 @@
-/** What small requests cost on three brokers. docs/internals/benchmarks.md describes the method. */
+/** What small requests cost on three brokers. docs/reference/performance.md describes the method. */
 import { once } from 'node:events'
 import type { Benchmark, Results, Sample } from '../benchmark.ts'
 import { createTopic, deleteTopic, peerFlags, startAll } from '../clusters.ts'

@@ -1,4 +1,4 @@
-/** Tables compared with the key-value store of NATS JetStream. docs/internals/benchmarks.md describes the method. */
+/** Tables compared with the key-value store of NATS JetStream. docs/reference/performance.md describes the method. */
 import { randomUUID } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

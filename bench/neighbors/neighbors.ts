@@ -1,4 +1,4 @@
-/** What a quiet service notices of heavy work on its brokers. docs/internals/benchmarks.md describes the method. */
+/** What a quiet service notices of heavy work on its brokers. docs/reference/performance.md describes the method. */
 import type { Benchmark, Options, Results, Sample, Samples, Scenario } from '../benchmark.ts'
 import { connectTo, createTopic, deleteTopic, peerFlags, productsOf } from '../clusters.ts'
 import { restoreLeaders, untilInSync } from '../production/replicas.ts'

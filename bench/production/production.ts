@@ -1,4 +1,4 @@
-/** The work of a production cluster other than bulk writes. docs/internals/benchmarks.md describes the method. */
+/** The work of a production cluster other than bulk writes. docs/reference/performance.md describes the method. */
 import type { Benchmark, Options, Samples } from '../benchmark.ts'
 import { peerFlags, type Running, startAll } from '../clusters.ts'
 import { bareDisk } from '../limits/disk.ts'

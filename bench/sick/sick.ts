@@ -1,4 +1,4 @@
-/** What clients notice when one broker of three is sick. docs/internals/benchmarks.md describes the method. */
+/** What clients notice when one broker of three is sick. docs/reference/performance.md describes the method. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { text } from 'node:stream/consumers'

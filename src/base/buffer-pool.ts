@@ -1,6 +1,6 @@
 /**
  * Reusable memory, with counted references as in Netty (`retain`, `release`). New memory costs
- * twice: V8 marks its whole heap for every 30 MB or so of new buffers (docs/internals/io.md),
+ * twice: V8 marks its whole heap for every 30 MB or so of new buffers (docs/internals/architecture.md#the-buffer-pool),
  * and each new page costs a page fault.
  *
  * `take` gives the caller one reference. Code that keeps a slice after it has returned to its caller retains

@@ -1,6 +1,6 @@
 /**
  * How the port for other brokers is secured. Whoever completes its handshake can read and change everything, so it
- * must not be weaker than the listeners for clients (docs/internals/security.md).
+ * must not be weaker than the listeners for clients (docs/internals/architecture.md#security).
  */
 import { Refused } from '../base/errors.ts'
 import {

@@ -1,4 +1,4 @@
-/** What prompt retention derives from a topic's limits (docs/internals/retention.md). */
+/** What prompt retention derives from a topic's limits (docs/internals/storage.md#retention). */
 
 const graceMsMin = 5000
 /** The least part of the grace that is left for deciding, committing and carrying out a deletion. */

@@ -1,6 +1,6 @@
 /**
  * The access that an API requires. A declaration is a chain of guards around the handler, so the handler never
- * sees a request, or a part of one, that its sender may not make (docs/internals/security.md).
+ * sees a request, or a part of one, that its sender may not make (docs/internals/architecture.md#access-declarations).
  *
  *     accessTo(OffsetDelete)
  *       .whole(({ groupId }) => onGroup('Delete', groupId), (error) => ({ ...error, topics: [] }))

@@ -1,6 +1,6 @@
 /**
  * Plans where replicas move, for the balancer, `rebalance` and `decommission`. Pure. No move puts two replicas of a
- * partition on one host, or leaves it with fewer replicas. docs/internals/balancer.md has the reasons.
+ * partition on one host, or leaves it with fewer replicas. docs/internals/replicas.md#the-balancer has the reasons.
  */
 
 import type { Steps } from '../base/steps.ts'

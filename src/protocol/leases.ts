@@ -1,7 +1,7 @@
 /**
  * lograft's additions to ShareFetch and ShareAcknowledge, with which a lock is a *lease* of its member and an
  * acknowledgement says what happened. They are tagged fields. Other brokers ignore the request for leases, and a client
- * uses the rest only after a response has granted them (docs/internals/groups.md).
+ * uses the rest only after a response has granted them (docs/internals/coordinators.md#leases).
  */
 import { bool, int8, int16, int64, string, struct } from './notation.ts'
 

@@ -1,4 +1,4 @@
-/** The rules that `lograft migrate` and its target share (docs/internals/migrations.md). */
+/** The rules that `lograft migrate` and its target share (docs/internals/client-and-tools.md#migration). */
 
 /**
  * The states of a topic that a migration has copied. A state is encoded as its index.

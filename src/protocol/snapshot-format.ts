@@ -1,6 +1,6 @@
 /**
  * How snapshots of applications are stored: as records of a topic that accompanies the application's topic
- * and has the same partitions (docs/internals/snapshots.md).
+ * and has the same partitions (docs/internals/storage.md#snapshots).
  *
  *     key        value          timestamp
  *     upload id  chunk          -1

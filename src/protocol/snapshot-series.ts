@@ -1,6 +1,6 @@
 /**
  * A series is the snapshots of one version of one name in a partition. Each series holds the log, as a consumer group
- * holds its offset (docs/internals/snapshots.md).
+ * holds its offset (docs/internals/storage.md#snapshots).
  */
 import { array, bool, int64, string, uint32 } from './notation.ts'
 

@@ -33,7 +33,7 @@
  * Assertions catch only bugs in the core and its caller. No message or stored state can make an assertion fail.
  *
  * @source "In Search of an Understandable Consensus Algorithm (Extended Version)", cited as Raft; Diego
- * Ongaro's dissertation "Consensus: Bridging Theory and Practice", cited as thesis; docs/internals/reliability.md for
+ * Ongaro's dissertation "Consensus: Bridging Theory and Practice", cited as thesis; docs/internals/consensus.md#rules for
  * the rules R-xx
  */
 import { assert } from '../base/assert.ts'

@@ -1,7 +1,7 @@
 /**
  * Delayed records. The header `lograft-deliver-at` holds the time, in milliseconds since 1970 as decimal text, before
  * which no share group gets the record. Validation marks a batch that has the header, so that no other is ever opened.
- * @see docs/internals/requests.md
+ * @see docs/internals/architecture.md#validation-of-records
  */
 import * as batch from './batch.ts'
 import { expand } from './codecs.ts'

@@ -1,5 +1,5 @@
 /**
- * Decides how a replica behaves when disk space runs out (R-46). docs/internals/full-disks.md has the reasons.
+ * Decides how a replica behaves when disk space runs out (R-46). docs/internals/storage.md#full-disks has the reasons.
  *
  *     state       when                                 as a leader                        as a follower
  *     available

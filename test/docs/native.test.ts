@@ -1,11 +1,11 @@
-/** docs/internals/native.md lists every use of FFI and of Node's internals. */
+/** docs/internals/architecture.md#native-code lists every use of FFI and of Node's internals. */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { root } from '../runner/tiers.ts'
 import { pathsBelow } from '../support/checkout-files.ts'
 
-const page = readFileSync(join(root, 'docs/internals/native.md'), 'utf8')
+const page = readFileSync(join(root, 'docs/internals/architecture.md'), 'utf8')
 
 t.test('every file that the page names exists', async (t) => {
   const paths = page.match(/\b(src|test)\/[\w/.-]+\.ts/g) ?? []

@@ -1,6 +1,6 @@
 // @needs image
 // Node's internals change between versions, and the container image has a newer one.
-/** Runs the tests that docs/internals/native.md names for sockets and files on the image's Node. */
+/** Runs the tests that docs/internals/architecture.md#native-code names for sockets and files on the image's Node. */
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'

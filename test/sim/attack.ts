@@ -1,6 +1,6 @@
 /**
  * An attack on one broker of a quorum, as faults for the injector. Most attacks aim at one rule of
- * docs/internals/reliability.md.
+ * docs/internals/consensus.md#rules.
  */
 import type { Attack, Fault, Link } from './faults.ts'
 

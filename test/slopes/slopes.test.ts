@@ -1,6 +1,6 @@
 // @slow repeats each kind of work for minutes
 // @units
-/** Steady work has a flat cost. See docs/internals/slopes.md. */
+/** Steady work has a flat cost. See docs/internals/testing.md#leaks. */
 import t from 'tap'
 import { isLongRun } from '../support/long-run.ts'
 import { selectedUnits } from '../support/units.ts'

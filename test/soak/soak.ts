@@ -1,4 +1,4 @@
-/** `npm run soak`: three broker processes under steady work for hours. See docs/internals/slopes.md. */
+/** `npm run soak`: three broker processes under steady work for hours. See docs/internals/testing.md#leaks. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-/** Which topics get more replicas as the cluster grows. Pure. docs/internals/balancer.md has the reasons. */
+/** Which topics get more replicas as the cluster grows. Pure. docs/internals/replicas.md#the-balancer has the reasons. */
 import { countHosts } from '../../base/hosts.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import { type ClusterState, fullFactor, openBrokers, type Topic } from '../../machines/cluster/state.ts'

@@ -1,4 +1,4 @@
-/** Decides what the balancer does next, and why it does nothing. Pure. docs/internals/balancer.md has the reasons. */
+/** Decides what the balancer does next, and why it does nothing. Pure. docs/internals/replicas.md#the-balancer has the reasons. */
 
 import { countHosts, hostOf, sharingHost } from '../../base/hosts.ts'
 import type { Steps } from '../../base/steps.ts'

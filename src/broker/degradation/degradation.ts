@@ -1,6 +1,6 @@
 /**
  * Decides whether a broker is degraded: a rule on what diagnosis.ts has found. A false alarm is worse than a late
- * one, so whatever is doubtful changes nothing. docs/internals/leadership.md has the reasons for the rules.
+ * one, so whatever is doubtful changes nothing. docs/internals/replicas.md#leadership has the reasons for the rules.
  *
  *             far worse than all peers for `demotionMs`
  *     serving -----------------------------------------> demoted

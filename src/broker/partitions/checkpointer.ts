@@ -1,7 +1,7 @@
 /**
  * Keeps recovery after a crash short, by visiting each log periodically. For a log that grows slowly or is never
  * synced, it saves the producer states. It marks an idle log as clean, so that the log needs no recovery.
- * @see docs/internals/durability.md
+ * @see docs/internals/storage.md#what-a-start-reads
  */
 
 import { BackgroundLoop } from '../../io/background-loop.ts'

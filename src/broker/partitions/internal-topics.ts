@@ -16,7 +16,7 @@ export const clusterLogName = keyOf(clusterTopicId, clusterPartition)
 
 /**
  * Kafka's names, by which tools know that the topics are internal. The format of their records is lograft's own
- * (docs/internals/groups.md).
+ * (docs/internals/coordinators.md).
  */
 export const groupsTopicName = '__consumer_offsets'
 export const transactionsTopicName = '__transaction_state'

@@ -1,7 +1,7 @@
 /**
  * Decides whether this broker is ready, which tells a rolling restart that it may continue with the next one. A broker
  * is unready only for problems that it is about to resolve by itself: a replica without a leader, or one that has
- * failed for good, would block a rollout forever. docs/internals/cluster.md has the reasons.
+ * failed for good, would block a rollout forever. docs/internals/replicas.md#readiness has the reasons.
  */
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Settings } from '../../config/settings.ts'

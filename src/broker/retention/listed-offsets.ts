@@ -1,6 +1,6 @@
 /**
  * The offsets that ListOffsets has recently given out for one partition. A job such as Spark's plans with them and
- * fetches seconds later, so retention spares them for a notice period (docs/internals/retention.md).
+ * fetches seconds later, so retention spares them for a notice period (docs/internals/storage.md#retention).
  */
 import { noticeMsOf } from '../../config/retention-schedule.ts'
 import { decideRetention, retentionStart } from '../../log/retention.ts'

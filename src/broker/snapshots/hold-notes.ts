@@ -1,5 +1,5 @@
 /**
- * Finds the names that keep a log from shrinking (docs/internals/snapshots.md). A series records its own use. What it
+ * Finds the names that keep a log from shrinking (docs/internals/storage.md#snapshots). A series records its own use. What it
  * cannot record is a note in the catalog: since when it holds the log without any use, or why it saves no snapshot.
  */
 import { groupBy } from '../../base/maps.ts'

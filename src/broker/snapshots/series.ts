@@ -1,5 +1,5 @@
 /**
- * The pure rules of a partition's series: how they begin, are used, and lapse (docs/internals/snapshots.md).
+ * The pure rules of a partition's series: how they begin, are used, and lapse (docs/internals/storage.md#snapshots).
  *
  * A series is the snapshots of one version of one name. It holds the log: the records that it needs are not deleted.
  * The catalog lists all series of a partition. One version of the default name is the indexed series. Its snapshots

@@ -23,7 +23,7 @@
  * The order ensures that a write which clients can repeat in vain never blocks the write that cleans up after it.
  * While the broker has space, 'rewrite' must leave the minimum free, and a trimmed copy counts as 'progress'.
  * A leader that has space also rejects records if too few of its followers do (replica/replica-space.ts).
- * @see docs/internals/full-disks.md
+ * @see docs/internals/storage.md#full-disks
  */
 import { Refused } from '../../base/errors.ts'
 import type { WritePurpose } from '../../io/world.ts'

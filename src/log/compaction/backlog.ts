@@ -13,7 +13,7 @@ export interface DirtyRange {
  * From the first dirty offset to the first segment that must stay as it is: the active one, one that reaches
  * above the bound, or one that was appended to less than `minLagMs` ago. Kafka counts the lag from the largest
  * timestamp in a segment; timestamps of clients may be wrong, so the time of the last append counts here
- * (docs/internals/retention.md).
+ * (docs/internals/storage.md#retention).
  * @param segments the closed segments, oldest first
  * @source org.apache.kafka.storage.internals.log.LogCleanerManager#cleanableOffsets
  */

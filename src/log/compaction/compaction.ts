@@ -7,7 +7,7 @@
  *     2. cleaned again, from the start          |
  *
  * Unlike Kafka's, a cleaned log has no gaps, because it is the Raft log as well: empty batches cover the
- * offsets of removed records. @see docs/internals/retention.md
+ * offsets of removed records. @see docs/internals/storage.md#empty-batches
  *
  * A key is removed from older segments before newer ones, so that a tombstone is never removed before what it deletes.
  * @source org.apache.kafka.storage.internals.log.Cleaner#doClean

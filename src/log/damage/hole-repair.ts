@@ -1,4 +1,4 @@
-/** Finds the holes of a log, and fills them with its peers' batches. @see docs/internals/repair.md */
+/** Finds the holes of a log, and fills them with its peers' batches. @see docs/internals/storage.md#damage */
 import { Faulted } from '../../base/errors.ts'
 import { sumOf } from '../../base/sum.ts'
 import * as batch from '../../records/batch.ts'

@@ -6,7 +6,7 @@ const retryMs = 100
 /**
  * Runs the disk operations of one log one after the other and stops for good at the first fault. A failed
  * operation is never retried: after a failed fdatasync the kernel may have dropped the dirty pages, and the
- * next sync would report success (R-15 in docs/internals/reliability.md). OutOfResources is no fault: the caller may
+ * next sync would report success (R-15 in docs/internals/consensus.md#rules). OutOfResources is no fault: the caller may
  * try again.
  */
 export class DiskQueue {

@@ -1,7 +1,7 @@
 /**
  * Tells whether a truncation at a start may remove acknowledged batches. A write that has simply stopped was never
  * synced, so never acknowledged. Any other bad tail is either a write whose sectors landed out of order, or damage, and
- * the bytes cannot tell which. @see docs/internals/repair.md
+ * the bytes cannot tell which. @see docs/internals/storage.md#damage
  */
 import { sumOf } from '../../base/sum.ts'
 import type { Disk } from '../../io/world.ts'

@@ -1,6 +1,6 @@
 /**
  * Decides what is done about each flaw that an inspection finds in a log. A start and the repair of a running log act on
- * the verdict, and `log verify` and `log repair` report it. @see docs/internals/repair.md
+ * the verdict, and `log verify` and `log repair` report it. @see docs/internals/storage.md#damage
  * @source TigerBeetle, the table of recovery cases in its journal.zig
  */
 

@@ -1,4 +1,4 @@
-/** Finds where a hole ends: the next intact batch after damaged bytes in a segment's file. @see docs/internals/repair.md */
+/** Finds where a hole ends: the next intact batch after damaged bytes in a segment's file. @see docs/internals/storage.md#damage */
 import { putInt64 } from '../../base/big-endian.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import * as batch from '../../records/batch.ts'

@@ -7,7 +7,7 @@
  * A sync of a file that has grown writes its data, its length and its list of blocks, one after the other; of
  * a file that has not, the data alone. Zeros cost a second write of their size, so large batches, which grow
  * the file by much themselves, get none. The file is truncated when the segment is sealed. After a crash,
- * recovery does not take zeros for a torn tail (`isZeros`). @see docs/internals/durability.md
+ * recovery does not take zeros for a torn tail (`isZeros`). @see docs/internals/storage.md#the-write-ahead-log
  */
 import { sizeOf } from '../../base/bytes.ts'
 import { isBadSector, OutOfResources } from '../../base/errors.ts'

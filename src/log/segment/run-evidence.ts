@@ -1,6 +1,6 @@
 /**
  * Judges whether a run of intact batches belongs to its segment at the offsets that it claims. Checksums cannot tell,
- * because none covers a base offset, and a record's value may hold batches. @see docs/internals/repair.md
+ * because none covers a base offset, and a record's value may hold batches. @see docs/internals/storage.md#damage
  */
 import * as batch from '../../records/batch.ts'
 import { type HoleSearch, headerAt, placeAfter, type Run } from './batch-runs.ts'

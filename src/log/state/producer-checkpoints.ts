@@ -4,7 +4,7 @@
  *
  * Recovery uses a checkpoint only if the log's recovery point is at or after that offset. Both files are caches:
  * without them recovery just reads more.
- * @see docs/internals/durability.md
+ * @see docs/internals/storage.md#what-a-start-reads
  */
 import { OutOfResources } from '../../base/errors.ts'
 import type { LogParts } from '../log-parts.ts'

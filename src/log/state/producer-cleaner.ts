@@ -4,7 +4,7 @@
  * The *anchor* is the start of the newest segment that begins at or below both the high watermark and the synced recovery
  * point. Recovery and truncation restore the states from its snapshot or a later one. So earlier snapshots are made
  * partial, and the others lose only their expired states.
- * @see docs/internals/durability.md
+ * @see docs/internals/storage.md#what-a-start-reads
  */
 import { Faulted } from '../../base/errors.ts'
 import { nextTurn } from '../../io/waiting.ts'

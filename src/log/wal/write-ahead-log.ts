@@ -4,7 +4,7 @@
  * a checkpoint (wal-files.ts). The files are read only when a log is opened after a crash (replay.ts).
  *
  * It may decline a write, and a round may fail. The log then flushes and syncs its own segment, so nothing is lost.
- * @see docs/internals/durability.md
+ * @see docs/internals/storage.md#the-write-ahead-log
  */
 import { Deque } from '../../base/deque.ts'
 import { Faulted, OutOfResources } from '../../base/errors.ts'

@@ -1,4 +1,4 @@
-/** lograft's own API, for `lograft backup create` (docs/internals/recovery.md). */
+/** lograft's own API, for `lograft backup create` (docs/internals/client-and-tools.md#recovery-and-backups). */
 import { api, array, bool, int16, int32, int64, nearest64, string, struct, uuid } from '../notation.ts'
 
 const remoteRange = {

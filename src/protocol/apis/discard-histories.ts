@@ -1,4 +1,4 @@
-/** lograft's own API, for `lograft topic discard-history` (docs/internals/tiered-storage.md). */
+/** lograft's own API, for `lograft topic discard-history` (docs/internals/storage.md#tiered-storage). */
 import { api, array, bool, int16, int32, string, uuid } from '../notation.ts'
 
 /** Removes histories that this cluster has uploaded, but no longer continues. One that is gone already is no error. */

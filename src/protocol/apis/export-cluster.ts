@@ -1,4 +1,4 @@
-/** lograft's own API, for `lograft backup create` (docs/internals/recovery.md). */
+/** lograft's own API, for `lograft backup create` (docs/internals/client-and-tools.md#recovery-and-backups). */
 import { api, array, bool, bytes, int16, int32, string, uuid } from '../notation.ts'
 
 /** The cluster's state, with every change that was committed before the request. */

@@ -1,4 +1,4 @@
-/** lograft's own API, for `lograft backup create` (docs/internals/recovery.md). */
+/** lograft's own API, for `lograft backup create` (docs/internals/client-and-tools.md#recovery-and-backups). */
 import { api, bytes, int16, int32, string } from '../notation.ts'
 
 /** The committed state of the groups in one partition of `__consumer_offsets`, from its leader. */

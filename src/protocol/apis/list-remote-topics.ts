@@ -1,4 +1,4 @@
-/** lograft's own API, for `lograft topic restore` (docs/internals/recovery.md). */
+/** lograft's own API, for `lograft topic restore` (docs/internals/client-and-tools.md#recovery-and-backups). */
 import { api, array, int16, int32, int64, string, uuid } from '../notation.ts'
 
 /** The topics that can be restored from this cluster's object store, one page at a time. */

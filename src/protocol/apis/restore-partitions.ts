@@ -1,4 +1,4 @@
-/** lograft's own API, for `lograft topic restore` (docs/internals/recovery.md). */
+/** lograft's own API, for `lograft topic restore` (docs/internals/client-and-tools.md#recovery-and-backups). */
 import { api, array, int16, int32, int64, string } from '../notation.ts'
 
 /** The topic config that names the source of a restore in progress, as 'CLUSTER ID/TOPIC ID'. */

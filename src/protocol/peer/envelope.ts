@@ -1,6 +1,6 @@
 /**
  * A broker forwards Kafka requests to another one over a connection of their own to its peer port
- * (docs/internals/requests.md):
+ * (docs/internals/architecture.md#one-way-in):
  *
  *     dialer   --- handshake, as kind 'forwarded' --->  acceptor
  *              --- envelope ------------------------->

@@ -1,6 +1,6 @@
 /**
- * SASL/OAUTHBEARER. An invalid token fails in the first response, without the additional round trip of the RFC
- * (docs/internals/security.md). @source RFC 7628, KIP-255
+ * SASL/OAUTHBEARER. An invalid token fails in the first response, without the additional round trip of the RFC,
+ * because kafkajs mistakes that challenge for success. @source RFC 7628, KIP-255
  */
 import { unescapeSaslName } from '../../protocol/scram.ts'
 import type { Authenticated } from './authenticator.ts'

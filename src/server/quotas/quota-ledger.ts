@@ -20,7 +20,7 @@ const longestWaitMs = 600_000
 const kafkaBurstMs = 11_000
 
 /**
- * `unitsPerMs` converts a configured value to the rate of its bucket. docs/internals/security.md explains the bursts.
+ * `unitsPerMs` converts a configured value to the rate of its bucket. docs/internals/architecture.md#security explains the bursts.
  */
 const shapes: Record<QuotaKey, { unitsPerMs: number; burstMs: number; debtMsMax: number }> = {
   producer_byte_rate: { unitsPerMs: 1 / 1000, burstMs: 1000, debtMsMax: longestWaitMs },

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
  * The executable of the package. `lograft start` runs a copy of the program in one script, which V8 can load from its
- * code cache (docs/internals/packaging.md). Every other command loads the few modules that it needs.
+ * code cache (docs/internals/client-and-tools.md#packaging). Every other command loads the few modules that it needs.
  */
 import { loadCachedScript } from '../../io/code-cache.ts'
 import type * as Program from './program.ts'

@@ -1,5 +1,5 @@
 /**
- * Runs the brokers of `lograft dev` (docs/internals/supervisor.md). Unlike those of a host they are equals, which start
+ * Runs the brokers of `lograft dev`. Unlike those of a host they are equals, which start
  * together and each have an HTTP port. One that ends stays down for a while, so that a person can watch the failover.
  */
 import type { Clock } from '../../io/world.ts'

@@ -14,7 +14,7 @@ const mebibyte = 2 ** 20
 /**
  * With these flags a busy broker collects garbage less often. That costs up to 256 MiB of the heap, and 96 MiB for the
  * young generation of each busy thread, for which only a large share has room.
- * @see docs/internals/benchmarks.md
+ * @see "Tuning" in docs/performance.md
  */
 const largeInitialHeap = {
   flags: ['--min-semi-space-size=32', '--max-semi-space-size=32', '--initial-old-space-size=256'],

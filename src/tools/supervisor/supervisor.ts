@@ -1,5 +1,5 @@
 /**
- * Runs the brokers of one host as one service (docs/internals/supervisor.md).
+ * Runs the brokers of one host as one service (docs/internals/client-and-tools.md#several-brokers-on-a-host).
  *
  *     starting ──► running ──► stopping
  *

@@ -12,7 +12,7 @@ import { batchOf, startHandlers } from '../fixture.ts'
 
 const kafka = JSON.parse(fixture('kafka-verdicts.json').toString()) as Record<string, string>
 
-/** Where the response differs from Kafka's on purpose (docs/internals/requests.md). */
+/** Where the response differs from Kafka's on purpose (docs/internals/architecture.md#validation-of-records). */
 const differences: readonly [name: RegExp, kafka: RegExp, here: string][] = [
   // Kafka stores these, although consumers fail at them or disagree about them.
   [/record: length (one|0|-1|5000|2\^31)/, /NONE/, 'INVALID_RECORD'],

@@ -1,4 +1,4 @@
-/** The age of segments after an unclean stop, which retention and rolling go by (docs/internals/retention.md). */
+/** The age of segments after an unclean stop, which retention and rolling go by (docs/internals/storage.md#retention). */
 import t from 'tap'
 import { append, Bench, flush, startEpoch } from '../fixture.ts'
 

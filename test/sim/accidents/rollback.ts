@@ -1,4 +1,4 @@
-/** Decides which committed batches may be missing after some disks were rolled back. See docs/internals/simulation.md. */
+/** Decides which committed batches may be missing after some disks were rolled back. See docs/internals/testing.md#the-simulation. */
 import { majority } from '../../../src/raft/quorum.ts'
 import type { Holding } from './holdings.ts'
 

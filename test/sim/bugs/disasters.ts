@@ -1,4 +1,4 @@
-/** Bugs in the recovery of a cluster that has lost its majority (docs/internals/recovery.md). */
+/** Bugs in the recovery of a cluster that has lost its majority (docs/internals/client-and-tools.md#recovery-and-backups). */
 import type { Plan } from '../plan.ts'
 import { type Bug, edit } from './bug.ts'
 import { clusterWith } from './scenarios.ts'

@@ -1,5 +1,5 @@
 /**
- * Replaces the phases after the faults in a run with a disaster (docs/internals/recovery.md):
+ * Replaces the phases after the faults in a run with a disaster (docs/internals/client-and-tools.md#recovery-and-backups):
  *
  *     1  loss       the survivors fall behind under load, then all processes end
  *     2  recovery   each survivor is recovered on its own, from the exports of all, and every partition must serve

@@ -1,6 +1,6 @@
 /**
  * The ACLs of subjects are those of their topics, so that kafka-acls manages them and a producer or consumer needs
- * no others (docs/internals/security.md).
+ * no others (docs/internals/client-and-tools.md#the-schema-registry).
  */
 
 import { type AclOperation, onCluster, onTopic, type Permission } from '../../../protocol/acl.ts'

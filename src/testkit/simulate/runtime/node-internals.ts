@@ -1,7 +1,7 @@
 /**
  * Every private field and method of Node that `simulate` uses. `checkNodeInternals` looks for them before the first run,
  * so that a Node which lacks one causes an error that names it instead of a scenario that hangs.
- * docs/internals/native.md says why each is needed.
+ * docs/internals/architecture.md#native-code says why each is needed.
  */
 import { createHook } from 'node:async_hooks'
 import { Agent, type AgentOptions, type ClientRequest, ServerResponse } from 'node:http'

@@ -132,7 +132,7 @@ export class LogRestorer {
       log.appendControlEntry({ kind: 'epochStart', leaderId: this.broker.nodeId }, epoch)
   }
 
-  /** Appends empty batches up to `endOffset`, because a log's offsets have no gaps (docs/internals/retention.md). */
+  /** Appends empty batches up to `endOffset`, because a log's offsets have no gaps (docs/internals/storage.md#empty-batches). */
   #fillGap(log: Log, endOffset: number): void {
     while (log.end < endOffset) {
       this.#enterEpoch(log, firstEpoch)

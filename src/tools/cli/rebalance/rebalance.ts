@@ -1,6 +1,6 @@
 /**
  * Carries out a rebalance with Kafka's admin requests. It keeps no state of its own: after an interruption, a new plan
- * starts from where the replicas are (docs/internals/cluster.md).
+ * starts from where the replicas are (docs/internals/replicas.md#the-balancer).
  */
 
 import { type Admin, type Client, KafkaError } from '../../../../client/client.ts'
