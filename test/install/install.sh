@@ -25,7 +25,7 @@
 #   stores   the S3 servers SeaweedFS and Garage; likewise
 #   postgres PostgreSQL; likewise
 #   releases builds of earlier releases, for the upgrade tests; needs the git history
-#   previous only the three newest of these releases
+#   previous only the two newest of these releases
 #
 # Jars, releases and the virtual environments go to $LOGRAFT_TEST_TOOLS, by default ~/.cache/lograft.
 set -euo pipefail
@@ -196,7 +196,7 @@ install_conda() {
   mark_current "$1" "$1.txt"
 }
 
-install_previous() { build_releases $(tail -n 3 releases.txt | cut -d ' ' -f 1); }
+install_previous() { build_releases $(tail -n 2 releases.txt | cut -d ' ' -f 1); }
 install_releases() { build_releases $(cut -d ' ' -f 1 releases.txt); }
 
 build_releases() {

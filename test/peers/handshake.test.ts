@@ -127,7 +127,16 @@ t.test('two releases use the newest version that both support, or none', async (
     const ids = { clusterId, nodeId: 2, diskId: diskIdOf(2), to: 1, connectionKind: 0 }
     hello.encode(
       writer,
-      { ...versions, ...ids, frameBytesMax: 1 << 20, nonce: Buffer.alloc(32), host: null, port: 0 },
+      {
+        ...versions,
+        ...ids,
+        level: 9,
+        maxLevel: 9,
+        frameBytesMax: 1 << 20,
+        nonce: Buffer.alloc(32),
+        host: null,
+        port: 0,
+      },
       0,
     )
     connection.write(endFrame(writer).pieces)

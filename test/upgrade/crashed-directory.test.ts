@@ -1,4 +1,4 @@
-// @needs releases
+// @needs previous
 // @slow kills brokers under load
 // @release
 import t from 'tap'
@@ -6,7 +6,8 @@ import { Client } from '../../client/client.ts'
 import { startBroker } from '../support/process-cluster.ts'
 import { until } from '../support/until.ts'
 import { commandsFor, jsonLines, lograft } from '../tools/cli/executable.ts'
-import { builds, missingBuilds, peerReleases } from './release-cluster.ts'
+import { builds } from './release-cluster.ts'
+import { previousRelease } from './releases.ts'
 
 const partitions = 100
 const logger = { debug() {}, info() {}, warn() {}, error() {} }
@@ -53,36 +54,33 @@ async function dumped(dataDir: string): Promise<Set<string>> {
   )
 }
 
-for (const { name, build, level } of peerReleases.filter((one) => one.level >= 5))
-  t.test(
-    `at feature level ${level}, this build and ${name} open what the other has left after kill -9`,
-    { skip: missingBuilds(build), timeout: 180_000 },
-    async (t) => {
-      const broker = await startBroker(t, {}, { executable: build })
-      await commandsFor(broker.bootstrap).run('topic', 'create', 'orders', '--partitions', `${partitions}`)
-      const acknowledged: string[] = []
-      const missingIn = (records: Set<string>) =>
-        acknowledged.filter((record) => !records.has(record)).slice(0, 5)
+const { commit: name, skip } = previousRelease
 
-      for (const next of ['this build', name, 'this build', 'this build']) {
-        const wanted = acknowledged.length + 3000
-        const stopLoad = startLoad(broker.bootstrap, acknowledged)
-        await until('the load has begun', () => acknowledged.length >= wanted / 2, 60_000)
-        t.match(
-          await lograft(['log', 'verify', broker.dataDir]),
-          { code: 0 },
-          'a running broker has no damage',
-        )
-        await until('enough records are acknowledged', () => acknowledged.length >= wanted, 60_000)
-        await broker.kill()
-        await stopLoad()
-        t.strictSame(missingIn(await dumped(broker.dataDir)), [], 'a dump has every acknowledged record')
+t.test(
+  `this build and ${name} open what the other has left after kill -9`,
+  { skip, timeout: 180_000 },
+  async (t) => {
+    const broker = await startBroker(t, {}, { executable: builds.previous })
+    await commandsFor(broker.bootstrap).run('topic', 'create', 'orders', '--partitions', `${partitions}`)
+    const acknowledged: string[] = []
+    const missingIn = (records: Set<string>) =>
+      acknowledged.filter((record) => !records.has(record)).slice(0, 5)
 
-        const replayed = broker.counts.get('log.replayed') ?? 0
-        broker.configure({ executable: next === name ? build : builds.current })
-        await broker.start()
-        t.strictSame(missingIn(await consumed(broker.bootstrap)), [], `${next} has every acknowledged record`)
-        if (next === name) t.ok((broker.counts.get('log.replayed') ?? 0) > replayed, 'some were only in wal/')
-      }
-    },
-  )
+    for (const next of ['this build', name, 'this build', 'this build']) {
+      const wanted = acknowledged.length + 3000
+      const stopLoad = startLoad(broker.bootstrap, acknowledged)
+      await until('the load has begun', () => acknowledged.length >= wanted / 2, 60_000)
+      t.match(await lograft(['log', 'verify', broker.dataDir]), { code: 0 }, 'a running broker has no damage')
+      await until('enough records are acknowledged', () => acknowledged.length >= wanted, 60_000)
+      await broker.kill()
+      await stopLoad()
+      t.strictSame(missingIn(await dumped(broker.dataDir)), [], 'a dump has every acknowledged record')
+
+      const replayed = broker.counts.get('log.replayed') ?? 0
+      broker.configure({ executable: next === name ? builds.previous : builds.current })
+      await broker.start()
+      t.strictSame(missingIn(await consumed(broker.bootstrap)), [], `${next} has every acknowledged record`)
+      if (next === name) t.ok((broker.counts.get('log.replayed') ?? 0) > replayed, 'some were only in wal/')
+    }
+  },
+)

@@ -3,9 +3,8 @@
 /** Compaction of records without a key, while some replicas run the last release that removes them. */
 import t from 'tap'
 import { until } from '../support/until.ts'
-import { builds, missingBuilds, peerReleases, ReleaseCluster } from './release-cluster.ts'
-
-const old = peerReleases.find(({ name }) => name === '5a5c1411')?.build ?? ''
+import { builds, ReleaseCluster } from './release-cluster.ts'
+import { previousRelease } from './releases.ts'
 
 /** Compacts a new topic, and returns the values that each replica then serves. */
 async function compacted(cluster: ReleaseCluster, topic: string): Promise<string[][]> {
@@ -31,8 +30,8 @@ async function compacted(cluster: ReleaseCluster, topic: string): Promise<string
   return served
 }
 
-t.test('all replicas agree, before and after the last upgrade', { skip: missingBuilds(old) }, async (t) => {
-  const cluster = await new ReleaseCluster(old, { 'log.cleaner.backoff.ms': '200' }).launch(t)
+t.test('all replicas agree, before and after the last upgrade', { skip: previousRelease.skip }, async (t) => {
+  const cluster = await new ReleaseCluster(builds.previous, { 'log.cleaner.backoff.ms': '200' }).launch(t)
   const [last, ...others] = cluster.nodes
   for (const node of others) await cluster.restart(node, builds.current)
   t.strictSame(await compacted(cluster, 'mixed'), Array(3).fill(['latest']))

@@ -1,4 +1,4 @@
-// @needs releases linux
+// @needs previous linux
 // @slow restarts three brokers several times
 // @release
 /** The changelog's steps for a running cluster of 0.10 whose peer port is off loopback. */

@@ -1,11 +1,12 @@
-// @needs releases
+// @needs previous
 // @release
 /** Scripts depend on the bytes that commands write to a pipe, and on their exit codes. */
 import { execFile } from 'node:child_process'
 import t, { type Test } from 'tap'
 import { environment } from '../support/processes.ts'
 import { clusterFor } from '../testkit/embedded/fixture.ts'
-import { builds, missingReleases } from './release-cluster.ts'
+import { builds } from './release-cluster.ts'
+import { previousRelease } from './releases.ts'
 
 const long = 'long-'.repeat(40)
 const group = 'grüppe'
@@ -88,8 +89,15 @@ async function transcript(t: Test, build: string) {
   return outcomes
 }
 
-t.test('commands write to a pipe what the previous release wrote', { skip: missingReleases }, async (t) => {
-  const [previous, current] = await Promise.all([transcript(t, builds.level3), transcript(t, builds.current)])
-  for (const [at, outcome] of current.entries()) t.strictSame(outcome, previous[at])
-  t.match(current.at(-1), { code: 1, stdout: 'topic orders deleted\n' })
-})
+t.test(
+  'commands write to a pipe what the previous release wrote',
+  { skip: previousRelease.skip },
+  async (t) => {
+    const [previous, current] = await Promise.all([
+      transcript(t, builds.previous),
+      transcript(t, builds.current),
+    ])
+    for (const [at, outcome] of current.entries()) t.strictSame(outcome, previous[at])
+    t.match(current.at(-1), { code: 1, stdout: 'topic orders deleted\n' })
+  },
+)

@@ -1,34 +1,16 @@
 /** Three broker processes, each of which runs this build or an earlier release. */
 
-import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { Client, KafkaError } from '../../client/client.ts'
-import { baseLevel } from '../../src/machines/cluster/features.ts'
-import { notInstalled } from '../install/cache.ts'
 import type { BrokerProcess, Settings } from '../support/broker-process.ts'
 import { ProcessCluster } from '../support/process-cluster.ts'
 import { executable } from '../support/processes.ts'
 import { until } from '../support/until.ts'
-import { previousRelease, release, releases } from './releases.ts'
+import { previousRelease, release } from './releases.ts'
 
-const executableOf = (commit: string) => join(release(commit).directory, 'build/bundle/cli/lograft.js')
+export const executableOf = (commit: string) => join(release(commit).directory, 'build/bundle/cli/lograft.js')
 
-export const builds = {
-  level1: executableOf('718c09a'),
-  level2: executableOf('68264e8'),
-  level3: executableOf('82d36b2c'),
-  level5: executableOf('78c858d2'),
-  level6: executableOf('e2ad8d97'),
-  previous: executableOf(previousRelease.commit),
-  current: executable,
-}
-/** The releases that can share a cluster with this build. */
-export const peerReleases = releases
-  .filter(({ level }) => level >= baseLevel)
-  .map(({ commit, level }) => ({ name: commit, build: executableOf(commit), level }))
-export const missingBuilds = (...needed: string[]): string | false =>
-  !needed.every(existsSync) && notInstalled('the earlier releases')
-export const missingReleases = missingBuilds(...Object.values(builds))
+export const builds = { previous: executableOf(previousRelease.commit), current: executable }
 
 export class ReleaseCluster extends ProcessCluster {
   #client: Client | undefined
@@ -55,6 +37,14 @@ export class ReleaseCluster extends ProcessCluster {
     node.configure({ executable: build, settings: { ...this.#settings, ...settings } })
     await node.start()
     await this.untilInSync()
+  }
+
+  /** Ends all brokers, the third with a kill, and starts them with a different build. */
+  async restartAll(build: string, settings: Settings = {}): Promise<void> {
+    await Promise.all(this.nodes.map((node) => (node.id === 3 ? node.kill() : node.stop())))
+    for (const node of this.nodes)
+      node.configure({ executable: build, settings: { ...this.#settings, ...settings } })
+    await Promise.all(this.nodes.map((node) => node.start()))
   }
 
   /** The topic `bulk` is left out: its replicas are being copied under a throttle. */

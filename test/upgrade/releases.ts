@@ -32,4 +32,3 @@ export function release(commit: string): Release {
 
 export const previousRelease = releases.at(-1)!
 export const releaseBeforePrevious = releases.at(-2)!
-export const earlierRelease = releases.at(-3)!

@@ -8,12 +8,13 @@ import { damagedSegmentsName, snapshotSuffix } from '../../src/log/files/names.t
 import { decodeSnapshot } from '../../src/log/state/producer-snapshots.ts'
 import type { BrokerProcess } from '../support/broker-process.ts'
 import { until } from '../support/until.ts'
-import { builds, missingBuilds, ReleaseCluster } from './release-cluster.ts'
+import { builds, ReleaseCluster } from './release-cluster.ts'
+import { previousRelease } from './releases.ts'
 
 t.setTimeout(300_000)
 
 const topic = 'orders'
-const options = { skip: missingBuilds(builds.previous), timeout: 300_000 }
+const options = { skip: previousRelease.skip, timeout: 300_000 }
 
 t.test(
   'a rollback and a second upgrade keep records and aborts, also during a repair',
@@ -55,23 +56,18 @@ t.test(
         t.strictSame(keys, committed, `${stage}: broker ${node.id}`)
       }
     }
-    const switchTo = async (executable: string, settings = {}): Promise<void> => {
-      await Promise.all(nodes.map((node) => (node.id === 3 ? node.kill() : node.stop())))
-      for (const node of nodes) node.configure({ executable, settings })
-      await Promise.all(nodes.map((node) => node.start()))
-    }
 
     await writeAndCheck('before')
-    await switchTo(builds.current, { 'lograft.scrub.bytes.per.second': 1000 })
+    await cluster.restartAll(builds.current, { 'lograft.scrub.bytes.per.second': 1000 })
     await writeAndCheck('upgraded')
     for (const node of nodes) {
       const snapshot = readFileSync(filesOf(node, snapshotSuffix).at(-1)!)
       t.ok(decodeSnapshot(snapshot) !== null && decodeSnapshot(snapshot, 'other') === null, 'it has an owner')
       await until('the scrubber has stored its progress', () => existsSync(join(node.dataDir, 'scrub')))
     }
-    await switchTo(builds.previous)
+    await cluster.restartAll(builds.previous)
     await writeAndCheck('rolled back')
-    await switchTo(builds.current, { 'lograft.scrub.interval.ms': 1000 })
+    await cluster.restartAll(builds.current, { 'lograft.scrub.interval.ms': 1000 })
     await writeAndCheck('upgraded again')
     t.strictSame(cluster.errors, [])
 
@@ -90,7 +86,7 @@ t.test(
     )
     const hint = readFileSync(hintPath())
     const repairs = damaged.countOf('partition.repaired')
-    await switchTo(builds.previous)
+    await cluster.restartAll(builds.previous)
     await until(
       'the previous release has repaired it',
       () => damaged.countOf('partition.repaired') > repairs,
@@ -99,7 +95,7 @@ t.test(
     await writeAndCheck('rolled back with damage')
     // The previous release does not maintain the hint, so one that it leaves in place may name an intact segment.
     writeFileSync(hintPath(), hint)
-    await switchTo(builds.current)
+    await cluster.restartAll(builds.current)
     await until('the outdated hint is removed', () => !existsSync(hintPath()), 60_000)
     await writeAndCheck('upgraded after the repair')
   },

@@ -1,4 +1,4 @@
-// @needs kafka releases
+// @needs kafka previous
 // @release
 import { randomBytes } from 'node:crypto'
 import { readdirSync, rmSync } from 'node:fs'
@@ -6,15 +6,16 @@ import { text } from 'node:stream/consumers'
 import { pathToFileURL } from 'node:url'
 import t, { type Test } from 'tap'
 import { type Client, KafkaError, TransactionAborted } from '../../client/client.ts'
-import { featureLevels, newestLevel } from '../../src/machines/cluster/features.ts'
+import { newestLevel } from '../../src/machines/cluster/features.ts'
 import { untilEvicted } from '../remote/until-evicted.ts'
 import { newDirectory } from '../support/directory.ts'
 import { kafkaJars } from '../support/java.ts'
 import { until } from '../support/until.ts'
 import { lograft } from '../tools/cli/executable.ts'
-import { builds, missingBuilds, missingReleases, peerReleases, ReleaseCluster } from './release-cluster.ts'
+import { builds, ReleaseCluster } from './release-cluster.ts'
+import { previousRelease } from './releases.ts'
 
-const skip = missingReleases
+const { commit, level, skip } = previousRelease
 const partitions = [0, 1, 2]
 
 t.setTimeout(1_800_000)
@@ -124,124 +125,115 @@ const storeSettings = (t: Test) => ({
 })
 const tieredConfigs = { 'remote.storage.enable': 'true', 'local.retention.ms': '1000' }
 
-for (const earlier of peerReleases) {
-  const skip = missingBuilds(earlier.build)
-  t.test(
-    `${earlier.name} is upgraded, rolled back, upgraded and finalized under transactional load`,
-    { skip },
-    async (t) => {
-      const isTiered = earlier.level >= featureLevels.tieredStorage
-      const cluster = await new ReleaseCluster(earlier.build, {
-        'transaction.state.log.num.partitions': '3',
-        'log.cleaner.backoff.ms': '200',
-        ...(isTiered && storeSettings(t)),
-      }).launch(t)
-      const { nodes, client } = cluster
-      await createLoadTopics(client)
-      await client
-        .admin()
-        .createTopics([{ name: 'stock', replicationFactor: 3, configs: { 'cleanup.policy': 'snapshot' } }])
-      for (const name of isTiered ? ['ledger', 'stock'] : [])
-        await client.admin().alterConfigs({ type: 'topic', name }, tieredConfigs)
-      const stock = { topic: 'stock', partition: 0 }
-      const saveSnapshot = async () => {
-        await using producer = client.producer()
-        const offset = (await producer.send({ ...stock, value: 'event' })).offset + 1
-        await client.snapshots.save({ ...stock, offset, content: `state at ${offset}` })
-        t.equal(await text((await client.snapshots.restore(stock))!.content), `state at ${offset}`)
-      }
-      const load = new Load(client)
-      await load.progress()
-      for (const build of [builds.current, earlier.build, builds.current]) {
-        for (const node of nodes) {
-          await cluster.restart(node, build)
-          await load.progress()
-          await saveSnapshot()
-          if (node.id !== 1) continue
-          // The outcome depends on the release of the controller.
-          const { stdout, stderr } = await upgrade(cluster)
-          t.match(
-            stdout + stderr,
-            /upgrade it first|level \d, the newest that its controller supports.*upgrade the remaining brokers/s,
-            'mixed builds',
-          )
-        }
-      }
-      if (earlier.level < newestLevel) {
-        t.match(await upgrade(cluster, '--dry-run'), { code: 0, stdout: `stays at level ${earlier.level}` })
-        t.match(await upgrade(cluster), {
-          code: 0,
-          stdout: `finalized feature level ${newestLevel} (was ${earlier.level})`,
-        })
-        await load.progress()
-
-        const last = nodes[2]!
-        await t.rejects(cluster.restart(last, earlier.build), /written by a newer release/)
-        await cluster.restart(last, builds.current)
-      }
-      await load.progress()
-      await load.stop()
-
-      if (isTiered) await untilEvicted(cluster.bootstrap, 'ledger', 2 * load.committed.at(-1)!)
-      await checkLoad(t, cluster, load)
-      t.strictSame(
-        cluster.errors.filter((error) => !/written by a newer release/.test(error)),
-        [],
-      )
-    },
-  )
-
-  t.test(`a throttled move of ${earlier.name} completes after the upgrade`, { skip }, async (t) => {
-    const cluster = await new ReleaseCluster(earlier.build).launch(t)
+t.test(
+  `${commit} is upgraded, rolled back, upgraded and finalized under transactional load`,
+  { skip },
+  async (t) => {
+    const cluster = await new ReleaseCluster(builds.previous, {
+      'transaction.state.log.num.partitions': '3',
+      'log.cleaner.backoff.ms': '200',
+      ...storeSettings(t),
+    }).launch(t)
     const { nodes, client } = cluster
-    const admin = client.admin()
     await createLoadTopics(client)
-    await admin.createTopics([{ name: 'bulk', partitions: 1, replicationFactor: 1 }])
-    const bulk = { topic: 'bulk', partition: 0 }
-    const values = Array.from({ length: 200 }, () => randomBytes(50_000).toString('hex'))
-    await using producer = client.producer()
-    for (const value of values) await producer.send({ ...bulk, value })
-    const throttle = (rate: string | null) =>
-      admin.alterConfigs({ type: 'broker', name: '' }, { 'leader.replication.throttled.rate': rate })
-    await admin.alterConfigs(
-      { type: 'topic', name: 'bulk' },
-      { 'leader.replication.throttled.replicas': '*' },
-    )
-    await throttle('10000')
-    const source = (await admin.describeTopics(['bulk']))[0]?.partitions[0]?.leader
-    const targets = nodes.filter(({ id }) => id !== source)
-    await admin.alterPartitionReassignments([{ ...bulk, replicas: targets.map(({ id }) => id) }])
-
-    const load = new Load(client)
-    for (const node of nodes) {
-      await load.progress()
-      t.match(await admin.listPartitionReassignments(), [bulk], 'the move is in progress')
-      await cluster.restart(node, builds.current)
-      values.push(`after broker ${node.id}`)
-      await producer.send({ ...bulk, value: values.at(-1)! })
+    await client
+      .admin()
+      .createTopics([{ name: 'stock', replicationFactor: 3, configs: { 'cleanup.policy': 'snapshot' } }])
+    for (const name of ['ledger', 'stock'])
+      await client.admin().alterConfigs({ type: 'topic', name }, tieredConfigs)
+    const stock = { topic: 'stock', partition: 0 }
+    const saveSnapshot = async () => {
+      await using producer = client.producer()
+      const offset = (await producer.send({ ...stock, value: 'event' })).offset + 1
+      await client.snapshots.save({ ...stock, offset, content: `state at ${offset}` })
+      t.equal(await text((await client.snapshots.restore(stock))!.content), `state at ${offset}`)
     }
-    await throttle(null)
-    await admin.awaitReassignments([bulk], { timeoutMs: 120_000 })
+    const load = new Load(client)
+    await load.progress()
+    for (const build of [builds.current, builds.previous, builds.current]) {
+      for (const node of nodes) {
+        await cluster.restart(node, build)
+        await load.progress()
+        await saveSnapshot()
+        if (node.id !== 1) continue
+        // The outcome depends on the release of the controller.
+        const { stdout, stderr } = await upgrade(cluster)
+        t.match(
+          stdout + stderr,
+          /upgrade it first|level \d, the newest that its controller supports.*upgrade the remaining brokers/s,
+          'mixed builds',
+        )
+      }
+    }
+    t.match(await upgrade(cluster, '--dry-run'), { code: 0, stdout: `stays at level ${level}` })
+    t.match(await upgrade(cluster), {
+      code: 0,
+      stdout: `finalized feature level ${newestLevel} (was ${level})`,
+    })
+    await load.progress()
+
+    const last = nodes[2]!
+    await t.rejects(cluster.restart(last, builds.previous), /written by a newer release/)
+    await cluster.restart(last, builds.current)
     await load.progress()
     await load.stop()
-    t.strictSame(
-      (await admin.describeTopics(['bulk']))[0]?.partitions[0]?.replicas,
-      targets.map(({ id }) => id),
-    )
-    for (const node of targets) {
-      const found = (await cluster.readFrom(node, 'bulk', 0)).map(({ value }) => value)
-      t.ok(
-        found.length === values.length && found.every((value, at) => value === values[at]),
-        `bulk on broker ${node.id}`,
-      )
-    }
+
+    await untilEvicted(cluster.bootstrap, 'ledger', 2 * load.committed.at(-1)!)
     await checkLoad(t, cluster, load)
-    t.strictSame(cluster.errors, [])
-  })
-}
+    t.strictSame(
+      cluster.errors.filter((error) => !/written by a newer release/.test(error)),
+      [],
+    )
+  },
+)
+
+t.test(`a throttled move of ${commit} completes after the upgrade`, { skip }, async (t) => {
+  const cluster = await new ReleaseCluster(builds.previous).launch(t)
+  const { nodes, client } = cluster
+  const admin = client.admin()
+  await createLoadTopics(client)
+  await admin.createTopics([{ name: 'bulk', partitions: 1, replicationFactor: 1 }])
+  const bulk = { topic: 'bulk', partition: 0 }
+  const values = Array.from({ length: 200 }, () => randomBytes(50_000).toString('hex'))
+  await using producer = client.producer()
+  for (const value of values) await producer.send({ ...bulk, value })
+  const throttle = (rate: string | null) =>
+    admin.alterConfigs({ type: 'broker', name: '' }, { 'leader.replication.throttled.rate': rate })
+  await admin.alterConfigs({ type: 'topic', name: 'bulk' }, { 'leader.replication.throttled.replicas': '*' })
+  await throttle('10000')
+  const source = (await admin.describeTopics(['bulk']))[0]?.partitions[0]?.leader
+  const targets = nodes.filter(({ id }) => id !== source)
+  await admin.alterPartitionReassignments([{ ...bulk, replicas: targets.map(({ id }) => id) }])
+
+  const load = new Load(client)
+  for (const node of nodes) {
+    await load.progress()
+    t.match(await admin.listPartitionReassignments(), [bulk], 'the move is in progress')
+    await cluster.restart(node, builds.current)
+    values.push(`after broker ${node.id}`)
+    await producer.send({ ...bulk, value: values.at(-1)! })
+  }
+  await throttle(null)
+  await admin.awaitReassignments([bulk], { timeoutMs: 120_000 })
+  await load.progress()
+  await load.stop()
+  t.strictSame(
+    (await admin.describeTopics(['bulk']))[0]?.partitions[0]?.replicas,
+    targets.map(({ id }) => id),
+  )
+  for (const node of targets) {
+    const found = (await cluster.readFrom(node, 'bulk', 0)).map(({ value }) => value)
+    t.ok(
+      found.length === values.length && found.every((value, at) => value === values[at]),
+      `bulk on broker ${node.id}`,
+    )
+  }
+  await checkLoad(t, cluster, load)
+  t.strictSame(cluster.errors, [])
+})
 
 t.test('a throttled repair that is in progress at the upgrade completes after it', { skip }, async (t) => {
-  const cluster = await new ReleaseCluster(builds.level3).launch(t)
+  const cluster = await new ReleaseCluster(builds.previous).launch(t)
   const { nodes, client } = cluster
   const admin = client.admin()
   const configs = { 'leader.replication.throttled.replicas': '*' }
@@ -273,7 +265,7 @@ t.test('a throttled repair that is in progress at the upgrade completes after it
 })
 
 t.test('kafka-features describes and finalizes the level', { skip: skip || kafkaJars.skip }, async (t) => {
-  const cluster = await new ReleaseCluster(builds.level3).launch(t)
+  const cluster = await new ReleaseCluster(builds.previous).launch(t)
   for (const node of cluster.nodes) await cluster.restart(node, builds.current)
   const features = (...args: string[]) =>
     kafkaJars.run('org.apache.kafka.tools.FeatureCommand', ['--bootstrap-server', cluster.bootstrap, ...args])
@@ -282,8 +274,8 @@ t.test('kafka-features describes and finalizes the level', { skip: skip || kafka
     new RegExp(
       `lograft\\.version\\s.*SupportedMaxVersion: ${newestLevel}\\s+FinalizedVersionLevel: ${level}\\s`,
     )
-  t.match(await described(), finalized(3))
+  t.match(await described(), finalized(level))
   t.match(await features('upgrade', '--feature', `lograft.version=${newestLevel}`), { code: 0 })
   t.match(await described(), finalized(newestLevel))
-  t.match(await features('downgrade', '--feature', 'lograft.version=3'), { code: 1 })
+  t.match(await features('downgrade', '--feature', 'lograft.version=9'), { code: 1 })
 })

@@ -5,31 +5,7 @@ import { root } from '../../runner/tiers.ts'
 import type { Release } from '../releases.ts'
 import { compareDeclarations, type EntryPoints } from './type-breaks.ts'
 
-/**
- * Where two releases contradict each other, and no declaration can serve both. This is not a place for new breaks: make
- * a new member optional.
- */
-const contradictions: Readonly<Record<string, readonly string[]>> = {
-  // Applications implement a Disk and never get one from lograft, so the disks of 82d36b2c take precedence.
-  d83ce4ba: ['Disk.usedBytes has become optional'],
-  // lograft creates these objects, so the programs of d83ce4ba that use the members take precedence over test doubles.
-  '82d36b2c': [
-    'ClientConfigs.confluent has become required',
-    'ClientConfigs.platformatic has become required',
-    'Cluster.storedObjects has become required',
-    'EmbeddedBroker.failed has become required',
-    'Faults.delayStore has become required',
-    'Faults.failStore has become required',
-    'RunningBroker.failed has become required',
-    'Simulation.start has become required',
-    'TypedShareRecord.raw has become required',
-    // Programs of d83ce4ba may pass any iterable.
-    'ProducerRecord.headers can now be Iterable<readonly [name: string, value: Bytes | null]>',
-    'SendOptions.headers can now be Iterable<readonly [name: string, value: Bytes | null]>',
-  ],
-}
-
-/** Changes to the types of every earlier release that affect no program of its manual. The changelog lists them. */
+/** Changes to the types of the previous release that affect no program of its manual. The changelog lists them. */
 const undocumented = new Set([
   'BalancerDescription.shortTopics has become required',
   'Connection.raw is missing',
@@ -44,7 +20,7 @@ export function testDeclarations(t: Test, { commit, directory, skip }: Release):
     t.ok(exports > 200, `${exports} exports are compared`)
     t.strictSame(
       breaks.filter((one) => !undocumented.has(one)),
-      (contradictions[commit] ?? []).toSorted(),
+      [],
     )
   })
 }

@@ -1,5 +1,5 @@
 /** What is checked of a release without running its programs. The release's own build decides what has to be accepted. */
-import { existsSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Test } from 'tap'
@@ -40,7 +40,7 @@ export function checkManual(t: Test, { commit, directory, skip }: Release): void
     `all commands and flags of ${commit} exist, and the command lines of its manual parse`,
     { skip },
     async (t) => {
-      const released = await load<{ program: Program }>(directory, 'tools/cli/program.js', 'cli/program.js')
+      const released = await load<{ program: Program }>(directory, 'tools/cli/program.js')
       t.strictSame(usageBreaks(released.program([]), program([])), [])
       // The others have placeholders or variables, or only name a command.
       const complete = pages
@@ -70,11 +70,8 @@ export function checkManual(t: Test, { commit, directory, skip }: Release): void
   )
 }
 
-/** Imports the first of these modules that the checkout has. */
-async function load<Module>(checkout: string, ...paths: string[]): Promise<Module> {
-  const file = paths.map((path) => join(checkout, 'build/src', path)).find(existsSync)
-  if (file === undefined) throw new Error(`${checkout} has none of ${paths.join(', ')}`)
-  return (await import(pathToFileURL(file).href)) as Module
+async function load<Module>(checkout: string, path: string): Promise<Module> {
+  return (await import(pathToFileURL(join(checkout, 'build/src', path)).href)) as Module
 }
 
 function settingsOf({ text }: Page): (readonly [string, string])[] {

@@ -5,7 +5,8 @@ import t, { type Test } from 'tap'
 import { createClient } from '../../../client/create-client.ts'
 import { kafkaJars } from '../../../support/java.ts'
 import { startApacheKafka } from '../../../support/kafka.ts'
-import { builds, missingBuilds, ReleaseCluster } from '../../../upgrade/release-cluster.ts'
+import { builds, ReleaseCluster } from '../../../upgrade/release-cluster.ts'
+import { previousRelease } from '../../../upgrade/releases.ts'
 import { fileWriter, topicsFile } from '../apply/fixture.ts'
 import { lograft } from '../executable.ts'
 
@@ -61,7 +62,7 @@ t.test(
 
 t.test(
   'the previous release previews, and keeps its kinds of topics',
-  { skip: missingBuilds(builds.previous) },
+  { skip: previousRelease.skip },
   async (t) => {
     const { bootstrap, client } = await new ReleaseCluster(builds.previous).launch(t)
     const apply = await assertSession(t, bootstrap)

@@ -1,15 +1,12 @@
-// @needs releases
 // @slow runs the command line
 // @release
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
-import type { BrokerProcess } from '../../../support/broker-process.ts'
 import { newDirectory } from '../../../support/directory.ts'
 import { clusterFor } from '../../../testkit/embedded/fixture.ts'
-import { builds, missingBuilds, ReleaseCluster } from '../../../upgrade/release-cluster.ts'
 import { lograft } from '../../cli/executable.ts'
-import { copierFor, copy, expectSame, first, Side, topic } from './fixture.ts'
+import { copy, expectSame, Side, topic } from './fixture.ts'
 
 t.setTimeout(300_000)
 
@@ -21,31 +18,6 @@ async function startSource(test: Test): Promise<Side> {
   await source.transact('commit', ['a=2'])
   return source
 }
-
-t.test(
-  'release 0.6 is refused as a target, but replicates, recovers and serves imported records',
-  { skip: missingBuilds(builds.level6) },
-  async (t) => {
-    const source = await startSource(t)
-    const cluster = await new ReleaseCluster(builds.level6).launch(t)
-    const [one, two, old] = cluster.nodes as [BrokerProcess, BrokerProcess, BrokerProcess]
-    const sides = { source, target: new Side(t, cluster.bootstrap) }
-    await sides.target.admin.createTopics([{ name: topic, partitions: 1, replicationFactor: 3 }])
-    for (const node of [one, two]) await cluster.restart(node, builds.current)
-    await t.rejects(copierFor(sides).checkTarget(), { code: 'UNSUPPORTED_VERSION', message: /broker 3 / })
-
-    await cluster.readFrom(one, topic, 0)
-    const copier = copierFor(sides)
-    copier.add([first])
-    await copier.finished()
-    t.match(copier.progress(), [{ state: 'caught-up' }])
-    await old.kill()
-    await old.start()
-    await cluster.untilInSync()
-    t.match(await cluster.readFrom(old, topic, 0), [{ value: '1' }, { value: '1' }, { value: '2' }])
-    await expectSame(t, sides)
-  },
-)
 
 t.test('a copy continues into a target that was restored from a backup', async (t) => {
   const source = await startSource(t)
