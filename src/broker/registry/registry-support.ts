@@ -3,7 +3,6 @@ import { releaseAll } from '../../base/buffer-pool.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import type { Clock } from '../../io/world.ts'
-import { featureLevels, isEnabled, levelTooLow } from '../../machines/cluster/features.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
 import { isControl } from '../../records/batch.ts'
 import { type RecordView, readRecords } from '../../records/records.ts'
@@ -25,15 +24,6 @@ export class RegistrySupport {
     this.loopBudget = broker.loopBudget
     this.#broker = broker
     this.#turns = new WriteTurns(broker.calls, this.clock)
-  }
-
-  get recordLevel() {
-    const { image, features } = this.#broker
-    return {
-      isExtended: isEnabled(image, 'extendedRegistry'),
-      findsVerbatimJson: isEnabled(image, 'verbatimJsonSchemas'),
-      refusalOf: (what: string) => levelTooLow(what, featureLevels.extendedRegistry, features.level),
-    }
   }
 
   get stateBytesMax(): number {

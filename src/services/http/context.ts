@@ -24,7 +24,7 @@ export interface HttpContext {
     admit<T>(write: () => T | Promise<T>): Promise<T>
     isCopying(id: string): boolean
   }
-  readonly schemas: Pick<SharedSchemaStore, 'read' | 'readUnless' | 'write' | 'recordLevel'>
+  readonly schemas: Pick<SharedSchemaStore, 'read' | 'readUnless' | 'write'>
   /** For metrics and probes. */
   readonly status: BrokerStatus
   /** Under a supervisor, metrics and probes cover all its brokers. */

@@ -1,19 +1,13 @@
 /** Decides what the deletion of a version, a subject or a context writes. @throws RegistryError */
 import { notPermitted, RegistryError, subjectNotFound } from './errors.ts'
 import { versionOf } from './queries.ts'
-import {
-  checkExtendedRecords,
-  contextRecord,
-  type RegistryDecision,
-  schemaRecord,
-  subjectDeletionRecord,
-} from './records.ts'
+import { contextRecord, type RegistryDecision, schemaRecord, subjectDeletionRecord } from './records.ts'
 import type { RegistryView } from './schema-request.ts'
 import { checkWritable, settingRemovals } from './settings.ts'
 import type { StoredSchema } from './stored-schema.ts'
 import { contextOf, defaultContext, joinSubject } from './subject-names.ts'
 
-type View = Pick<RegistryView, 'state' | 'recordLevel' | 'access'>
+type View = Pick<RegistryView, 'state' | 'access'>
 
 /**
  * Throws if another version refers to one of `versions`. A soft-deleted version blocks only a permanent deletion,
@@ -86,9 +80,8 @@ export function deleteSubject(view: View, subject: string, isPermanent: boolean)
 }
 
 /** Deleting a context that does not exist changes nothing. */
-export function deleteContext({ state, recordLevel }: View, context: string): RegistryDecision<null> {
+export function deleteContext({ state }: View, context: string): RegistryDecision<null> {
   if (context === defaultContext) throw notPermitted('The default context cannot be deleted')
-  checkExtendedRecords(recordLevel, 'Deleting a context')
   checkWritable(state, joinSubject(context))
   if (state.subjects(true).some((subject) => contextOf(subject) === context))
     throw new RegistryError(

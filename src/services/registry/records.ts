@@ -2,8 +2,6 @@
  * The records of `_schemas`. They have Confluent's format, so that a registry can be moved in and out.
  * @source io.confluent.kafka.schemaregistry.storage, the Key and Value classes
  */
-import { notPermitted } from './errors.ts'
-import type { RecordLevel } from './host.ts'
 
 export type RecordValue = Readonly<Record<string, unknown>>
 
@@ -54,11 +52,6 @@ export const settingRecord = (
 export function contextRecord(context: string, exists: boolean): RegistryRecord {
   const named = { tenant: 'default', context }
   return { key: { keytype: 'CONTEXT', ...named, magic: 0 }, value: exists ? named : null }
-}
-
-/** @throws RegistryError 42205 */
-export function checkExtendedRecords(level: RecordLevel, what: string): void {
-  if (!level.isExtended) throw notPermitted(level.refusalOf(what))
 }
 
 /** A record that no registry has written. */

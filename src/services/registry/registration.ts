@@ -12,7 +12,7 @@ import {
   withVersionProperty,
 } from './contract.ts'
 import { invalidSchema, notPermitted, RegistryError } from './errors.ts'
-import { checkExtendedRecords, contextRecord, type RegistryDecision, schemaRecord } from './records.ts'
+import { contextRecord, type RegistryDecision, schemaRecord } from './records.ts'
 import { missingReference } from './references.ts'
 import {
   candidateOf,
@@ -76,8 +76,7 @@ export function register(view: RegistryView, subject: string, request: SchemaReg
       `version ${request.version} is not the next version of the subject, which is ${version}`,
     )
   let contract = configured(candidate.config, inherited(request, state.latest(subject)))
-  const isNumbered = request.version !== 0 && view.recordLevel.isExtended
-  if (isNumbered || versionPropertyOf(contract) !== undefined)
+  if (request.version !== 0 || versionPropertyOf(contract) !== undefined)
     contract = withVersionProperty(contract, version)
   if (!request.force) checkCompatible(view, candidate, contract)
   const content = contentOf(candidate, contract)
@@ -134,13 +133,11 @@ const contentOf = (
 
 /** An import is never normalized, so that an id keeps the text that it had in the other registry. */
 function importedContent(
-  { recordLevel }: RegistryView,
   { schemaType, analyzed, targets }: SchemaCandidate,
   contract: Contract,
 ): HashedContent {
   const { sentText, canonicalText } = analyzed
-  const schema = schemaType !== 'JSON' || recordLevel.findsVerbatimJson ? sentText : canonicalText
-  return { ...contract, schemaType, schema, textHash: textHashOf(canonicalText), targets }
+  return { ...contract, schemaType, schema: sentText, textHash: textHashOf(canonicalText), targets }
 }
 
 /** Finds a stored schema with this content under any subject of the context, so that its id is reused. */
@@ -190,8 +187,7 @@ function importSchema(
     version,
     registeredMs: request.registeredMs,
   }
-  if (origin.guid !== null) checkExtendedRecords(view.recordLevel, 'Importing a GUID')
-  return newVersion(view, candidate, holder ?? importedContent(view, candidate, contract), placement)
+  return newVersion(view, candidate, holder ?? importedContent(candidate, contract), placement)
 }
 
 function checkReplaceable(state: RegistryState, { targets }: SchemaCandidate, before: StoredSchema): void {
@@ -231,7 +227,6 @@ function newVersion(
     if ((number | 0) !== number || number < 0)
       throw notPermitted(`The ${field} ${number} is not between 0 and 2^31-1`)
   }
-  if (!isEmptyContract(content)) checkExtendedRecords(view.recordLevel, 'A schema with metadata or rules')
   // `schemaType` and `references` are left out where they have their defaults, as Confluent's registry does.
   const value = {
     ...{ subject, version, id, guid: uniqueGuid(state, candidate, content, placement.guid) },

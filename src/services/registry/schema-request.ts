@@ -8,13 +8,12 @@ import {
   withoutVersionProperty,
 } from './contract.ts'
 import { invalidSchema, RegistryError, schemaNotFound, subjectNotFound } from './errors.ts'
-import type { RecordLevel } from './host.ts'
 import { missingReference } from './references.ts'
 import type { AnalyzedSchema, SchemaAnalysis } from './schema-analysis.ts'
 import { configOf, type EffectiveConfig } from './settings.ts'
 import type { RegistryState } from './state.ts'
 import { referencesText, type SchemaReference, type StoredSchema } from './stored-schema.ts'
-import { contextOf, defaultContext } from './subject-names.ts'
+import { contextOf } from './subject-names.ts'
 
 export interface SchemaRequest extends Contract {
   /** The schema's text; null takes the text, the type and the references from the latest version. */
@@ -38,7 +37,6 @@ export interface SubjectAccess {
 /** Everything that a decision about a schema depends on. */
 export interface RegistryView {
   readonly state: RegistryState
-  readonly recordLevel: RecordLevel
   readonly analysis: SchemaAnalysis
   readonly access: SubjectAccess
 }
@@ -63,9 +61,7 @@ export function candidateOf(
   isNew: boolean,
 ): SchemaCandidate {
   const { state, analysis } = view
-  const context = contextOf(subject)
-  const hasIds = state.hasContext(context) || view.recordLevel.isExtended
-  const idContext = hasIds ? state.idContextOf(context) : defaultContext
+  const idContext = state.idContextOf(contextOf(subject))
   const given = request.schema === null ? state.latest(subject) : { ...request, schema: request.schema }
   if (given === undefined) throw invalidSchema('it is empty, and the subject has no version to take it from')
   const qualified = (reference: SchemaReference) => ({

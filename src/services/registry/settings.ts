@@ -1,19 +1,11 @@
 /** Which config and mode apply to a subject, and the decisions that change them. @throws RegistryError */
 import { notPermitted, RegistryError } from './errors.ts'
-import type { RecordLevel } from './host.ts'
-import {
-  checkExtendedRecords,
-  type RecordValue,
-  type RegistryDecision,
-  type RegistryRecord,
-  settingRecord,
-} from './records.ts'
+import { type RecordValue, type RegistryDecision, type RegistryRecord, settingRecord } from './records.ts'
 import { type CompatibilityLevel, type Mode, type RegistryConfig, storedConfigOf } from './setting-values.ts'
 import type { RegistryState } from './state.ts'
 import {
   checkSubjectName,
   contextOf,
-  defaultContext,
   globalContext,
   isContext,
   joinSubject,
@@ -69,25 +61,18 @@ export function readMode(state: RegistryState, subject: string, inherits: boolea
   return mode
 }
 
-/** The fields that every release applies. */
-const basicFields = ['compatibilityLevel', 'normalize']
-
 /**
  * Replies with the subject's own config after the change.
  * @param change fields of `RegistryConfig`; null removes one
  */
 export function changeConfig(
   state: RegistryState,
-  recordLevel: RecordLevel,
   subject: string,
   change: RecordValue,
 ): RegistryDecision<RegistryConfig> {
-  checkScope(state, recordLevel, subject)
+  checkScope(state, subject)
   checkWritable(state, subject)
   const given = storedConfigOf(change)
-  for (const field of Object.keys(given)) {
-    if (!basicFields.includes(field)) checkExtendedRecords(recordLevel, `The config '${field}'`)
-  }
   if (given.alias !== undefined) checkAlias(given.alias)
   const config = storedConfigOf({ ...state.configs.get(subject), ...change })
   return { records: [settingRecord('CONFIG', subject, config)], reply: config }
@@ -106,11 +91,10 @@ export function deleteConfig(state: RegistryState, subject: string): RegistryDec
 /** Sets the mode of a subject or context; null removes it, so that the inherited one applies. */
 export function changeMode(
   state: RegistryState,
-  recordLevel: RecordLevel,
   subject: string,
   { mode, force }: { readonly mode: Mode | null; readonly force: boolean },
 ): RegistryDecision<Mode | null> {
-  checkScope(state, recordLevel, subject)
+  checkScope(state, subject)
   if (mode === 'IMPORT' && !force && modeOf(state, subject) !== 'IMPORT' && hasSchemas(state, subject))
     throw notPermitted(
       'Cannot import since found existing subjects: imported ids may clash with theirs. Use force=true',
@@ -144,11 +128,8 @@ export function deleteMode(
   return { records: scopes.map((scope) => settingRecord('MODE', scope, null)), reply: own }
 }
 
-function checkScope(state: RegistryState, recordLevel: RecordLevel, subject: string): void {
-  if (state.versions(subject, true).length > 0) return
-  checkSubjectName(subject)
-  if (isContext(subject) && contextOf(subject) !== defaultContext)
-    checkExtendedRecords(recordLevel, 'A setting of a context')
+function checkScope(state: RegistryState, subject: string): void {
+  if (state.versions(subject, true).length === 0) checkSubjectName(subject)
 }
 
 /**

@@ -6,7 +6,7 @@
 import type { BrokerEvent } from '../../base/event.ts'
 import { lazyModule } from '../../io/lazy-module.ts'
 import type { Gateway } from '../gateway/gateway.ts'
-import type { RawRecord, RecordLevel, RegistryHost } from './host.ts'
+import type { RawRecord, RegistryHost } from './host.ts'
 import type { RegistryState } from './state.ts'
 import type { Decide, SchemaStore } from './store.ts'
 
@@ -32,16 +32,6 @@ export class SharedSchemaStore {
   /** 0 until the registry is first used. */
   get heapBytes(): number {
     return this.#store?.state.heapBytes ?? 0
-  }
-
-  get recordLevel(): RecordLevel {
-    return (
-      this.#connected?.host.recordLevel ?? {
-        isExtended: false,
-        findsVerbatimJson: false,
-        refusalOf: () => 'this broker is stopping',
-      }
-    )
   }
 
   /** See `SchemaStore.read`. */

@@ -2,7 +2,7 @@
 import t from 'tap'
 import { schemaRecord, settingRecord } from '../../../src/services/registry/records.ts'
 import { configOf } from '../../../src/services/registry/settings.ts'
-import { levelOf, MemoryRegistry, recordWith } from './memory-registry.ts'
+import { MemoryRegistry, recordWith } from './memory-registry.ts'
 
 const stored = (subject: string, id: number, schema: string, more = {}) =>
   schemaRecord(subject, 1, { subject, version: 1, id, schema, deleted: false, ...more })
@@ -45,27 +45,4 @@ t.test('a JSON Schema whose numbers were rewritten is still found', async (t) =>
 t.test('a version that has lost its reference does not block its subject', async (t) => {
   const registry = new MemoryRegistry(earlier.slice(1))
   t.equal((await registry.register(':.shop:whole', { schema: '"long"' })).version, 2)
-})
-
-t.test('below level 3, nothing is written that an earlier release would ignore', async (t) => {
-  const registry = Object.assign(new MemoryRegistry(), { recordLevel: levelOf(false) })
-  const schema = '"int"'
-  const tooLow = { errorCode: 42205, message: /needs an upgrade/ }
-  await t.rejects(registry.register('s', { schema, metadata: { properties: { a: 'b' } } }), tooLow)
-  for (const change of [
-    { alias: 'b' },
-    { compatibilityGroup: 'major' },
-    { overrideMetadata: { sensitive: ['a'] } },
-  ])
-    await t.rejects(registry.configure('s', change), tooLow)
-  await t.rejects(registry.configure(':.shop:', { compatibilityLevel: 'NONE' }), tooLow)
-  t.hasStrict(await registry.register('s', { schema, version: 1, metadata: {} }), {
-    id: 1,
-    metadata: undefined,
-  })
-  t.equal((await registry.register(':.shop:s', { schema: '"long"' })).id, 2)
-  t.strictSame(
-    registry.log.map(({ key }) => key.keytype),
-    ['SCHEMA', 'SCHEMA'],
-  )
 })

@@ -1,6 +1,5 @@
 /** The decisions of the registry on a state of their own, without a broker. */
 import { runTask, type Workers } from '../../../src/io/workers.ts'
-import type { RecordLevel } from '../../../src/services/registry/host.ts'
 import {
   parseRecord,
   type RegistryDecision,
@@ -27,18 +26,11 @@ export const recordWith = (...names: string[]): string =>
     fields: names.map((name) => ({ name, type: 'int', default: 0 })),
   })
 
-export const levelOf = (isExtended: boolean): RecordLevel => ({
-  isExtended,
-  findsVerbatimJson: isExtended,
-  refusalOf: (what) => `${what} needs an upgrade`,
-})
-
 export class MemoryRegistry {
   readonly state = new RegistryState()
   readonly log: RegistryRecord[] = []
   /** The JSON of the input of each task for the worker thread. */
   readonly tasks: string[] = []
-  recordLevel: RecordLevel = levelOf(true)
 
   constructor(records: readonly RegistryRecord[] = []) {
     this.append(records)
@@ -60,7 +52,6 @@ export class MemoryRegistry {
     const access = { mayDescribe: () => true, mayRead: () => true, requireReferenced: () => {} }
     const view = {
       state: this.state,
-      recordLevel: this.recordLevel,
       analysis: new SchemaAnalysis({ run }),
       access,
     }
@@ -82,7 +73,7 @@ export class MemoryRegistry {
   }
 
   async configure(subject: string, change: Record<string, unknown>): Promise<void> {
-    await this.write(({ state, recordLevel }) => changeConfig(state, recordLevel, subject, change))
+    await this.write(({ state }) => changeConfig(state, subject, change))
   }
 
   all(): StoredSchema[] {

@@ -3,7 +3,7 @@ import type { RuleSet } from '../../../src/services/registry/contract.ts'
 import { deleteSubject, deleteVersion } from '../../../src/services/registry/deletion.ts'
 import { schemaRecord } from '../../../src/services/registry/records.ts'
 import { changeMode } from '../../../src/services/registry/settings.ts'
-import { levelOf, MemoryRegistry, recordWith } from './memory-registry.ts'
+import { MemoryRegistry, recordWith } from './memory-registry.ts'
 
 const schema = recordWith('a')
 const properties = (given: Record<string, string>) => ({ properties: given })
@@ -11,7 +11,7 @@ const rules = (...names: string[]): RuleSet => ({
   domainRules: names.map((name) => ({ name, kind: 'TRANSFORM', mode: 'WRITE', type: 'MASK' })),
 })
 const importing = async (registry = new MemoryRegistry()) => {
-  await registry.write(({ state }) => changeMode(state, levelOf(true), '', { mode: 'IMPORT', force: true }))
+  await registry.write(({ state }) => changeMode(state, '', { mode: 'IMPORT', force: true }))
   return registry
 }
 const origin = (id: number, more = {}) => ({ id, guid: null, deleted: false, ...more })
@@ -157,9 +157,7 @@ t.test('an import accepts what an older registry did, and serializers find it af
   await t.rejects(registry.register('s', { schema: badDefault }), { name: 'RegistryError', errorCode: 42201 })
   await importing(registry)
   await registry.register('s', { schema: badDefault, origin: origin(70) })
-  await registry.write(({ state }) =>
-    changeMode(state, levelOf(true), '', { mode: 'READWRITE', force: false }),
-  )
+  await registry.write(({ state }) => changeMode(state, '', { mode: 'READWRITE', force: false }))
   t.equal((await registry.register('s', { schema: badDefault })).id, 70)
   t.equal((await registry.lookUp('s', { schema: badDefault })).id, 70)
   await registry.configure('lax', { validateNewSchemas: false })
@@ -301,9 +299,7 @@ for (const [schemaType, [sent, other]] of Object.entries(spellings)) {
           by,
         )
       const registry = new MemoryRegistry(source.log)
-      await registry.write(({ state }) =>
-        changeMode(state, levelOf(true), '', { mode: 'READWRITE', force: false }),
-      )
+      await registry.write(({ state }) => changeMode(state, '', { mode: 'READWRITE', force: false }))
       for (const schema of [sent, other]) {
         t.equal((await registry.lookUp('s', { ...request, schema })).id, 70)
         t.hasStrict(await registry.register('t', { schemaType, schema }), {
@@ -315,20 +311,6 @@ for (const [schemaType, [sent, other]] of Object.entries(spellings)) {
     }
   })
 }
-
-t.test(
-  'an imported JSON Schema loses its white space while an earlier release may have to find it',
-  async (t) => {
-    const registry = await importing()
-    registry.recordLevel = { ...levelOf(true), findsVerbatimJson: false }
-    const [schema, compact] = spellings.JSON
-    t.equal(
-      (await registry.register('s', { schemaType: 'JSON', schema, normalize: true, origin: origin(7) }))
-        .schema,
-      compact,
-    )
-  },
-)
 
 t.test('an import can be repeated where the normal form is stored', async (t) => {
   const registry = new MemoryRegistry()

@@ -11,7 +11,7 @@ import { schemaTasks } from '../../../src/services/registry/schema-tasks.ts'
 import { changeMode, modeOf } from '../../../src/services/registry/settings.ts'
 import { command, fields, numberOf, runs, textOf } from '../../machines/properties/hostile.ts'
 import fc from '../../support/fast-check.ts'
-import { levelOf, MemoryRegistry } from './memory-registry.ts'
+import { MemoryRegistry } from './memory-registry.ts'
 
 const subject = textOf('a', 'b', 'c', ':.x:a', ':.x:b')
 const record = (name: string, type: string) =>
@@ -42,7 +42,7 @@ const commands = fc.oneof(
   command('deleteVersion', { subject, version: textOf('1', '2', 'latest'), isPermanent: fc.boolean() }),
   command('deleteSubject', { subject, isPermanent: fc.boolean() }),
   command('setMode', { mode: fc.constantFrom('IMPORT' as const, 'READWRITE' as const) }),
-  fc.oneof(command('finalize', {}), command('deleteContext', {})),
+  command('deleteContext', {}),
 )
 type Command = typeof commands extends fc.Arbitrary<infer C> ? C : never
 
@@ -72,13 +72,9 @@ async function execute(registry: MemoryRegistry, command: Command): Promise<unkn
     case 'deleteSubject':
       return await registry.write((view) => deleteSubject(view, command.subject, command.isPermanent))
     case 'setMode':
-      return await registry.write(({ state }) =>
-        changeMode(state, levelOf(true), '', { mode: command.mode, force: true }),
-      )
+      return await registry.write(({ state }) => changeMode(state, '', { mode: command.mode, force: true }))
     case 'deleteContext':
       return await registry.write((view) => deleteContext(view, '.x'))
-    case 'finalize':
-      return Object.assign(registry, { recordLevel: levelOf(true) })
   }
 }
 
@@ -108,8 +104,8 @@ async function checkServable(registry: MemoryRegistry): Promise<void> {
 t.test('whatever the registry accepts applies on every broker and can be served', async (t) => {
   let applied = 0
   const histories = fc.array(commands, { maxLength: 40, size: 'max' })
-  const property = fc.asyncProperty(histories, fc.boolean().map(levelOf), async (history, recordLevel) => {
-    const registry = Object.assign(new MemoryRegistry(), { recordLevel })
+  const property = fc.asyncProperty(histories, async (history) => {
+    const registry = new MemoryRegistry()
     for (const command of history) {
       const before = registry.log.length
       await execute(registry, command).catch((error: unknown) => {

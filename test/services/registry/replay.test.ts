@@ -5,7 +5,6 @@ import { type RegistryRecord, schemaRecord } from '../../../src/services/registr
 import type { SchemasLog } from '../../../src/services/registry/schemas-log.ts'
 import { SchemaStore } from '../../../src/services/registry/store.ts'
 import { VirtualClock } from '../../../src/testkit/world/virtual-clock.ts'
-import { levelOf } from './memory-registry.ts'
 
 const recordOf = (subject: string, id: number): RegistryRecord =>
   schemaRecord(subject, 1, { id, schema: '"int"' })
@@ -22,7 +21,6 @@ function storeOf(...subjects: string[]) {
   const host = {
     ...{
       clock: new VirtualClock(),
-      recordLevel: levelOf(true),
       topicId: 'first',
       readLocal: read,
       close: () => {},

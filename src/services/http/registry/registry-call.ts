@@ -83,8 +83,7 @@ export class RegistryCall {
   }
 
   #viewOf(state: RegistryState): RegistryView {
-    const { recordLevel } = this.#context.schemas
-    return { state, recordLevel, analysis: this.#analysis, access: subjectAccessOf(this.caller) }
+    return { state, analysis: this.#analysis, access: subjectAccessOf(this.caller) }
   }
 }
 

@@ -51,8 +51,8 @@ export function settingRoutes(app: FastifyInstance, context: RegistryContext): v
       // has.
       const { alias } = request.body
       if (alias) callerOf(request).require(needsSubject('Describe')({ subject: alias }))
-      const { compatibilityLevel, ...others } = await write(request, ({ state, recordLevel }, subject) =>
-        changeConfig(state, recordLevel, subject, change),
+      const { compatibilityLevel, ...others } = await write(request, ({ state }, subject) =>
+        changeConfig(state, subject, change),
       )
       return { ...(compatibilityLevel && { compatibility: compatibilityLevel }), ...others }
     })
@@ -70,9 +70,7 @@ export function settingRoutes(app: FastifyInstance, context: RegistryContext): v
       // An import needs a permission on the cluster, because it chooses ids, which all subjects share.
       if (change.mode === 'IMPORT') callerOf(request).require(onCluster('AlterConfigs'))
       return {
-        mode: await write(request, ({ state, recordLevel }, subject) =>
-          changeMode(state, recordLevel, subject, change),
-        ),
+        mode: await write(request, ({ state }, subject) => changeMode(state, subject, change)),
       }
     })
     serve(app, api[`DELETE /mode${scope}`], needs('AlterConfigs'), async (request) => ({

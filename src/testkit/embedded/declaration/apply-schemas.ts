@@ -54,11 +54,10 @@ async function registerDeclared(
 ): Promise<StoredSchema> {
   const { schema, schemaType, compatibility } = declared
   const current = await schemas.read()
-  const { recordLevel } = schemas
   const subject = current.resolveAlias(current.qualify(defaultContext, declared.subject))
   const compatibilityLevel = compatibility && parseLevel(compatibility)
   if (compatibilityLevel && compatibilityLevel !== current.configs.get(subject)?.compatibilityLevel)
-    await schemas.write((state) => changeConfig(state, recordLevel, subject, { compatibilityLevel }))
+    await schemas.write((state) => changeConfig(state, subject, { compatibilityLevel }))
   const references = declared.references.map((target) => ({
     ...target,
     version: target.version ?? versions.get(target.subject) ?? -1,
@@ -74,5 +73,5 @@ async function registerDeclared(
     force: false,
   }
   const analysis = new SchemaAnalysis(workers)
-  return await schemas.write((state) => register({ state, recordLevel, analysis, access }, subject, request))
+  return await schemas.write((state) => register({ state, analysis, access }, subject, request))
 }

@@ -8,7 +8,6 @@ import { Workers } from '../../../../src/io/workers.ts'
 import type { HttpIdentity } from '../../../../src/services/http/access/authentication.ts'
 import { type CallerEnvironment, HttpCaller, setCaller } from '../../../../src/services/http/access/caller.ts'
 import { registryRoutes } from '../../../../src/services/http/registry/routes.ts'
-import { levelOf } from '../../registry/memory-registry.ts'
 import { startHttp } from '../fixture.ts'
 
 t.test('a content type without a body is no mistake, and null is as good as nothing', async (t) => {
@@ -113,7 +112,7 @@ t.test('a first schema is compatible, and a mistake of the broker is none of the
     )
   })
   const fail = () => Promise.reject(new KafkaError('NOT_LEADER_OR_FOLLOWER', 'the partition has no leader'))
-  const schemas = { read: fail, readUnless: fail, write: fail, recordLevel: levelOf(true) }
+  const schemas = { read: fail, readUnless: fail, write: fail }
   const { clock } = nodeWorld()
   const migrationFence = {
     admit: async <T>(write: () => T | Promise<T>) => await write(),

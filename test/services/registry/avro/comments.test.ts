@@ -6,7 +6,7 @@ import { parseAvro } from '../../../../src/services/registry/avro/avro-schema.ts
 import { changeMode } from '../../../../src/services/registry/settings.ts'
 import { detectSchemaType } from '../../../../src/services/registry/type-detection.ts'
 import { RegistryServer } from '../../../client/schema-registry-server.ts'
-import { levelOf, MemoryRegistry } from '../memory-registry.ts'
+import { MemoryRegistry } from '../memory-registry.ts'
 
 const commented = String.raw`/* The "shop's" license:
  * https://example.com/license **/
@@ -51,7 +51,7 @@ t.test('the registry finds and checks a schema with comments, and stores it with
 
 t.test('an imported schema is stored as plain JSON', async (t) => {
   const registry = new MemoryRegistry()
-  await registry.write(({ state }) => changeMode(state, levelOf(true), '', { mode: 'IMPORT', force: true }))
+  await registry.write(({ state }) => changeMode(state, '', { mode: 'IMPORT', force: true }))
   const request = { schema: commented, origin: { id: 7, guid: null, deleted: false } }
   t.strictSame(JSON.parse((await registry.register('s', request)).schema), JSON.parse(plain))
   t.hasStrict(await registry.register('s', request), { id: 7, version: 1 }, 'a repeated import adds nothing')
