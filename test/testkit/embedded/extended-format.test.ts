@@ -1,11 +1,12 @@
 // @slow
-/** Data directories of 68264e8 open whole, and keep their features at level 2. */
+/** Data directories of 68264e8 open whole. */
 
 import { text } from 'node:stream/consumers'
 import t from 'tap'
 import { Client } from '../../../client/client.ts'
 import { type BrokerEvent, startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { unpack } from '../../support/release-data.ts'
+import { levelOf } from './stored-data.ts'
 
 /** The fixture ages, and nothing in it may expire. */
 const settings = { 'offsets.retention.minutes': 2 ** 31 - 1, 'transactional.id.expiration.ms': 2 ** 31 - 1 }
@@ -49,8 +50,7 @@ for (const [directory, nodes] of [
     const latest = await fetch(`${cluster.brokers[0]?.http}/subjects/ledger-value/versions/latest`)
     t.match(await latest.json(), { id: 2, version: 2, schema: /"note"/ })
 
-    const features = await admin.describeFeatures()
-    t.equal(features.find(({ name }) => name === 'lograft.version')?.level, 2)
+    t.equal(await levelOf(client), 9)
     await using producer = client.producer({ transactionalId: 'ledger' })
     await producer.transaction((transaction) => {
       void transaction.send({ topic: 'ledger', partition: 0, value: 'new' })

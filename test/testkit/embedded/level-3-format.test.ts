@@ -1,13 +1,16 @@
 // @slow
 /** Data directories and a backup of 82d36b2c open whole. */
 import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import t, { type Test } from 'tap'
 import { Client } from '../../../client/client.ts'
 import { type BrokerEvent, startCluster } from '../../../src/testkit/embedded/embedded.ts'
+import { untilEvicted } from '../../remote/until-evicted.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { unpack } from '../../support/release-data.ts'
 import { until } from '../../support/until.ts'
 import { lograft } from '../../tools/cli/executable.ts'
+import { configOf, levelOf, numbers, start, values, withStore } from './stored-data.ts'
 
 const settings = {
   // The fixture ages, and nothing in it may expire.
@@ -19,16 +22,7 @@ const settings = {
   'super.users': 'User:ANONYMOUS',
   'lograft.http.allow.anonymous': true,
 }
-const numbers = (length: number) => Array.from({ length }, (_, n) => `${n}`)
 const committed = numbers(30).filter((n) => Number(n) % 3 !== 2)
-
-async function values(client: Client, topic: string, partition = 0): Promise<string[]> {
-  const options = { from: 'beginning', isolation: 'read_committed', stopAtEnd: true } as const
-  const found: string[] = []
-  for await (const { value } of client.consumer({ assignments: [{ topic, partition }], ...options }))
-    found.push(`${value}`)
-  return found
-}
 
 async function checkRecords(t: Test, client: Client): Promise<void> {
   for (const partition of [0, 1, 2]) t.strictSame(await values(client, 'recent', partition), numbers(20))
@@ -82,12 +76,9 @@ async function checkWhole(t: Test, dataDir: string, nodes: number, level?: numbe
   const latest = await fetch(`${broker?.http}/subjects/:.shop:ledger-value/versions/latest`)
   t.match(await latest.json(), { id: 1, schema: '"long"', metadata: { properties: { team: 'depot' } } })
   if (level !== undefined) {
-    const admin = client.admin()
-    t.match(
-      (await admin.describeFeatures()).find(({ name }) => name === 'lograft.version'),
-      { level },
-    )
-    t.match(await admin.describeGroup('audit'), { type: 'consumer' })
+    t.equal(await levelOf(client), level)
+    t.equal(await configOf(client, 'ledger', 'lograft.retention.prompt'), 'false')
+    t.match(await client.admin().describeGroup('audit'), { type: 'consumer' })
   }
   t.strictSame(
     events.filter(({ level }) => level === 'error'),
@@ -97,12 +88,12 @@ async function checkWhole(t: Test, dataDir: string, nodes: number, level?: numbe
 }
 
 t.test('a broker that lost its power replays its write-ahead log', async (t) => {
-  const events = await checkWhole(t, unpack(t, '82d36b2c', 'killed'), 1, 3)
+  const events = await checkWhole(t, unpack(t, '82d36b2c', 'killed'), 1, 9)
   t.ok(events.filter(({ event }) => event === 'log.replayed').length >= 3)
 })
 
 t.test('a cluster that stopped after a reassignment', async (t) => {
-  await checkWhole(t, unpack(t, '82d36b2c', 'three'), 3, 3)
+  await checkWhole(t, unpack(t, '82d36b2c', 'three'), 3, 9)
 })
 
 t.test('a backup is verified and restored', async (t) => {
@@ -110,4 +101,19 @@ t.test('a backup is verified and restored', async (t) => {
   t.match(await lograft(['backup', 'verify', backup]), { code: 0 })
   t.match(await lograft(['backup', 'restore', backup, '--data-dir', join(dataDir, 'node-1')]), { code: 0 })
   await checkWhole(t, dataDir, 1)
+})
+
+t.test('a topic of that release can be tiered', async (t) => {
+  const intervals = { 'log.retention.check.interval.ms': 50, 'remote.log.manager.task.interval.ms': 50 }
+  const store = withStore(pathToFileURL(newDirectory(t)).href)
+  await using running = await start(unpack(t, '82d36b2c', 'three'), 3, {
+    ...settings,
+    ...intervals,
+    ...store,
+  })
+  const tiered = { 'remote.storage.enable': true, 'local.retention.bytes': 1 }
+  await running.client.admin().alterConfigs({ type: 'topic', name: 'ledger' }, tiered)
+  await untilEvicted(running.cluster.bootstrap.join(), 'ledger', 1)
+  t.strictSame(await values(running.client, 'ledger'), committed)
+  t.strictSame(running.errors, [])
 })

@@ -3,41 +3,25 @@
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import t, { type Test } from 'tap'
-import { Client } from '../../../client/client.ts'
+import type { Client } from '../../../client/client.ts'
 import { newestLevel } from '../../../src/machines/cluster/features.ts'
-import { type BrokerEvent, startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { untilEvicted } from '../../remote/until-evicted.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { unpack } from '../../support/release-data.ts'
+import { until } from '../../support/until.ts'
 import { lograft } from '../../tools/cli/executable.ts'
+import { levelOf, start as startOn, values, withStore } from './stored-data.ts'
 
 const committedBelow = (length: number) => Array.from({ length }, (_, n) => n).filter((n) => n % 3 !== 2)
 
 const copyOfStore = (t: Test): string => pathToFileURL(unpack(t, 'd83ce4ba', 'store')).href
 
-async function start(dataDir: string, nodes: number, storeUrl?: string) {
-  const settings = {
-    // The fixture ages, and nothing in it may expire.
-    'offsets.retention.minutes': 2 ** 31 - 1,
+const start = (dataDir: string, nodes: number, storeUrl?: string) =>
+  startOn(dataDir, nodes, {
     'log.retention.check.interval.ms': 50,
     'remote.log.manager.task.interval.ms': 50,
-    ...(storeUrl && { 'remote.log.storage.system.enable': true, 'lograft.remote.url': storeUrl }),
-  }
-  const errors: BrokerEvent[] = []
-  const onEvent = (event: BrokerEvent) => event.level === 'error' && errors.push(event)
-  const cluster = await startCluster({ nodes, dataDir, settings, onEvent })
-  const bootstrap = cluster.bootstrap.join(',')
-  const client = new Client({ bootstrap })
-  return { client, bootstrap, errors, [Symbol.asyncDispose]: () => client.close().then(() => cluster.stop()) }
-}
-
-async function values(client: Client, topic: string, partition: number): Promise<string[]> {
-  const options = { from: 'beginning', isolation: 'read_committed', stopAtEnd: true } as const
-  const found: string[] = []
-  for await (const { value } of client.consumer({ assignments: [{ topic, partition }], ...options }))
-    found.push(`${value}`)
-  return found
-}
+    ...(storeUrl && withStore(storeUrl)),
+  })
 
 const events = async (client: Client, partition: number) =>
   (await values(client, 'events', partition)).map(Number)
@@ -51,10 +35,9 @@ async function checkWhole(t: Test, client: Client): Promise<void> {
 
 t.test('a cluster continues its tiered topic, before and after the upgrade is finalized', async (t) => {
   await using running = await start(unpack(t, 'd83ce4ba', 'three'), 3, copyOfStore(t))
-  const { client, bootstrap } = running
+  const { client, cluster } = running
   await checkWhole(t, client)
-  const features = await client.admin().describeFeatures()
-  t.equal(features.find(({ name }) => name === 'lograft.version')?.level, 4)
+  t.equal(await levelOf(client), 9)
 
   const expected = committedBelow(75)
   await using producer = client.producer({ compression: 'none' })
@@ -62,11 +45,11 @@ t.test('a cluster continues its tiered topic, before and after the upgrade is fi
     expected.push(expected.at(-1)! + 1)
     return producer.send({ topic: 'events', partition: 0, value: `${expected.at(-1)}`.padEnd(900) })
   }
-  for (const level of [4, newestLevel]) {
+  for (const level of [9, newestLevel]) {
     await client.admin().updateFeatures({ 'lograft.version': level })
     const { offset } = await append()
     for (let n = 0; n < 3; n++) await append()
-    await untilEvicted(bootstrap, 'events', offset + 1)
+    await untilEvicted(cluster.bootstrap.join(), 'events', offset + 1)
     t.strictSame(await events(client, 0), expected, `at level ${level}`)
   }
   t.strictSame(running.errors, [])
@@ -74,7 +57,9 @@ t.test('a cluster continues its tiered topic, before and after the upgrade is fi
 
 t.test('a topic is restored from the store alone', async (t) => {
   await using running = await start(newDirectory(t), 1, copyOfStore(t))
-  t.match(await lograft(['topic', 'restore', 'events', '--bootstrap', running.bootstrap]), { code: 0 })
+  t.match(await lograft(['topic', 'restore', 'events', '--bootstrap', running.cluster.bootstrap.join()]), {
+    code: 0,
+  })
   t.strictSame(await events(running.client, 0), committedBelow(75))
   t.strictSame(await events(running.client, 1), committedBelow(9))
   t.strictSame(running.errors, [])
@@ -99,3 +84,16 @@ for (const [name, title] of [
     t.strictSame(running.errors, [])
   })
 }
+
+t.test(
+  'a short list of controllers, which that release ignored, takes effect only when it is set again',
+  async (t) => {
+    await using running = await start(unpack(t, 'd83ce4ba', 'controllers'), 3)
+    const admin = running.client.admin()
+    const voters = async () => (await admin.describeQuorum()).voters.map(({ nodeId }) => nodeId)
+    await running.cluster.clock.advance('1m')
+    t.strictSame(await voters(), [1, 2, 3])
+    await admin.alterConfigs({ type: 'broker', name: '' }, { 'lograft.controllers': '2' })
+    await until('broker 2 is the only controller', async () => `${await voters()}` === '2')
+  },
+)

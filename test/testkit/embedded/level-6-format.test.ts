@@ -7,7 +7,7 @@ import { newestLevel } from '../../../src/machines/cluster/features.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { unpack } from '../../support/release-data.ts'
 import { lograft } from '../../tools/cli/executable.ts'
-import { start, values } from './stored-data.ts'
+import { levelOf, start, values } from './stored-data.ts'
 
 async function checkWhole(t: Test, client: Client): Promise<void> {
   const admin = client.admin()
@@ -23,7 +23,7 @@ for (const commit of ['e2ad8d97', '41595380']) {
     const dataDir = unpack(t, commit, 'three')
     await using running = await start(dataDir, 3)
     const admin = running.client.admin()
-    t.equal((await admin.describeFeatures()).find(({ name }) => name === 'lograft.version')?.level, 6)
+    t.equal(await levelOf(running.client), 9)
     await checkWhole(t, running.client)
     await admin.updateFeatures({ 'lograft.version': newestLevel })
     await checkWhole(t, running.client)

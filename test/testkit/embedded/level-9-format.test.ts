@@ -7,14 +7,13 @@ import t, { type Test } from 'tap'
 import { newestLevel } from '../../../src/machines/cluster/features.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { unpack } from '../../support/release-data.ts'
+import { until } from '../../support/until.ts'
 import { lograft } from '../../tools/cli/executable.ts'
-import { type Running, start, values } from './stored-data.ts'
+import { levelOf, numbers, type Running, start, values, withStore } from './stored-data.ts'
 import { storedSeries } from './stored-series.ts'
 import { testStoredTables } from './stored-tables.ts'
 
 const commit = '5a5c1411'
-
-const withStore = (url: string) => ({ 'remote.log.storage.system.enable': true, 'lograft.remote.url': url })
 
 async function restore(t: Test, backup: string, ...flags: string[]): Promise<string> {
   const dataDir = newDirectory(t)
@@ -36,6 +35,30 @@ async function checkWhole(t: Test, { client, errors }: Running): Promise<void> {
 }
 
 testStoredTables(t, commit, storedSeries)
+
+t.test('a broker that lost its power keeps its records and its unnamed table', async (t) => {
+  await using running = await start(unpack(t, commit, 'killed'), 1)
+  const { client } = running
+  t.equal(await levelOf(client), 9)
+  t.ok(running.eventNames.includes('log.replayed'))
+  t.match(await client.admin().committedOffsets('audit'), [{ offset: 7 }, { offset: 7 }, { offset: 7 }])
+  // The new producer aborts the transaction that its predecessor has left open.
+  await client
+    .producer({ transactionalId: 'unfinished' })
+    .transaction((transaction) => void transaction.send({ topic: 'recent', partition: 0, value: '20' }))
+  await until('the transaction is visible', async () => (await values(client, 'recent')).includes('20'))
+  for (const partition of [0, 1, 2])
+    t.strictSame(await values(client, 'recent', partition), numbers(partition === 0 ? 21 : 20))
+
+  await using counts = await client.table('counts', {
+    initial: () => 0,
+    evolve: (sum, amount: number) => sum + amount,
+    snapshot: { name: 'default', keepHistory: false, every: 2 },
+  })
+  await counts.update('ada', () => [1])
+  t.strictSame(Object.fromEntries(counts), { ada: 31, bob: 5 })
+  t.strictSame(running.errors, [])
+})
 
 t.test('a tiered broker keeps its records, before and after it is finalized', async (t) => {
   await using running = await start(
