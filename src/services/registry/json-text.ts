@@ -1,11 +1,11 @@
 /** Rewrites JSON without losing digits. */
 import { markAllNumbers, markNumbers, withNumbers } from '../../formats/json-numbers.ts'
+import type { Json, JsonObject } from '../../formats/json-schema/json-references.ts'
 import { JsonSpan } from './json-span.ts'
 
 export * from '../../formats/json-numbers.ts'
 
-export type Json = string | number | boolean | null | readonly Json[] | JsonObject
-export type JsonObject = { readonly [name: string]: Json }
+export type { Json, JsonObject }
 
 /** Parses JSON with its numbers marked. @throws SyntaxError that quotes the original text */
 export function parseMarked(text: string, markText = markAllNumbers): Json {

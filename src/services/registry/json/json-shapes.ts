@@ -1,6 +1,6 @@
 /** JSON Schemas as shapes that can be compared: a schema with several constraints is the combination of its parts. */
 
-import { dialectOf } from '../../../formats/json-dialects.ts'
+import { dialectOf } from '../../../formats/json-schema/json-dialects.ts'
 import type { Json, JsonObject } from '../json-text.ts'
 import { isObject, type JsonSchema } from './json-schema.ts'
 
