@@ -42,7 +42,7 @@ ${list.join('\n')}
   --seconds N         the length of a turn
   --build DIRECTORY   compare with this built checkout of lograft instead of Kafka
   --kafka             with --build: compare with both
-  --node PATH         the Node of lograft's brokers; most comparisons with Kafka otherwise use the image's
+  --node PATH         the Node of lograft's brokers, or of the clients in typed; most comparisons with Kafka otherwise use the image's
   --alone             run lograft without a peer
   --node-flag=FLAG    pass a flag to lograft's brokers, such as --cpu-prof; repeatable
 

@@ -38,8 +38,8 @@ export interface Target {
   readonly kind: 'requirement' | 'aim'
   readonly metric: string
   readonly ratio: number
-  /** Default: Kafka. The targets against the other build assume that it is the previous release. */
-  readonly peer?: 'Kafka' | 'other build'
+  /** The name of a contestant, by default Kafka. The targets against the other build assume that it is the previous release. */
+  readonly peer?: string
 }
 
 /** The flags that only some benchmarks accept. */
@@ -48,7 +48,7 @@ export interface Flags {
   readonly build?: string | undefined
   /** Keeps Kafka as a peer next to `build`. */
   readonly kafka?: boolean | undefined
-  /** The Node that runs lograft's brokers. */
+  /** The Node that runs lograft's brokers; in `typed`, the clients. */
   readonly node?: string | undefined
   /** Replaces the length of a turn. */
   readonly seconds?: number

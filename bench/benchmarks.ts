@@ -21,6 +21,7 @@ import { queues } from './queues/queues.ts'
 import { scale } from './scale/scale.ts'
 import { sick } from './sick/sick.ts'
 import { start } from './start.ts'
+import { typed } from './typed/typed.ts'
 
 const all = {
   defaults,
@@ -36,6 +37,7 @@ const all = {
   retention,
   memory,
   client,
+  typed,
   kafkajs,
   queues,
   tables,

@@ -64,7 +64,14 @@ function scaleTable(): string {
  * No table mixes the results of these benchmarks with others under one source, so each may have its own release and
  * machine.
  */
-export const measuredApart: readonly BenchmarkName[] = ['acks', 'scale', 'sick', 'everyday', 'neighbors']
+export const measuredApart: readonly BenchmarkName[] = [
+  'acks',
+  'scale',
+  'sick',
+  'everyday',
+  'neighbors',
+  'typed',
+]
 
 /** The block of a benchmark that is measured apart, and may therefore lack results while the others have them. */
 function blockOf(benchmark: BenchmarkName, generate: () => string): string {
@@ -99,6 +106,7 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
       ),
     sick: () => blockOf('sick', () => sickTables(readResults('sick'))),
     client: () => tableOf('client', /records\/s/, /single|100$/),
+    typed: () => blockOf('typed', () => markdownTable(saved('typed'))),
   },
   'docs/kafkajs.md': {
     table: () =>

@@ -64,6 +64,7 @@ const cases: readonly Case[] = [
   { args: ['retention', '--only', 'start'], metric: 'files per partition', columns: 1 },
   { args: ['memory', '--only', 'week'], metric: 'peak MB', columns: 1 },
   { args: ['client', '--only', 'batched-1024,consume-1024'], metric: 'records/s', columns: 3 },
+  { args: ['typed'], metric: 'CPU µs/record', columns: 4 },
   { args: ['kafkajs', '--only', 'batched,each-message'], metric: 'messages/s', columns: 3 },
   { args: ['queues'], metric: 'jobs/s', columns: 5, skip: bullmqSkip },
   { args: ['tables', '--only', 'three-hot,start-large'], metric: 'updates/s', columns: 3, skip: natsSkip },
