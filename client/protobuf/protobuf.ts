@@ -2,23 +2,25 @@
  * A serde for Protobuf messages with a schema registry.
  *
  * Protobuf needs no resolution of schemas, so values are read with the serde's own message. The writer's schema only
- * tells which of its messages a value is: the bytes of any other might decode, too, and mean something else.
+ * tells which of its messages a value is, because the bytes of any other might decode too, and which integers may not fit.
  */
 import protobufjs from 'protobufjs'
 import { messageOf } from '../../src/base/errors.ts'
 import type { ProtobufFile } from '../../src/formats/protobuf/protobuf-builtins.ts'
 import { decodeMessage } from '../../src/formats/protobuf/protobuf-decoder.ts'
+import { encodeMessage } from '../../src/formats/protobuf/protobuf-input.ts'
 import {
+  encodeIndexes,
   firstMessage,
   indexesOf,
   type MessageOrder,
   messageOrder,
   readPayload,
-  writeIndexes,
 } from '../../src/formats/protobuf/protobuf-order.ts'
-import { rootOf } from '../../src/formats/protobuf/protobuf-root.ts'
+import { parsePlainSource, rootOf } from '../../src/formats/protobuf/protobuf-root.ts'
 import { StatementTree } from '../../src/formats/protobuf/protobuf-statements.ts'
-import { InvalidArgument, SerdeFailed } from '../base/errors.ts'
+import { InvalidArgument, RegistryFailed, SerdeFailed } from '../base/errors.ts'
+import { checkBoolean } from '../base/options.ts'
 import type { Serde } from '../base/serdes.ts'
 import {
   afterHeader,
@@ -30,7 +32,8 @@ import {
   schemaTextOf,
 } from '../registry/registry-serde.ts'
 import type { SchemaRegistry } from '../registry/schema-registry.ts'
-import { messageOfValue, type ProtobufLongs, valueOfMessage } from './protobuf-messages.ts'
+import { javaScript, type ProtobufLongs, valueOfMessage } from './protobuf-messages.ts'
+import { overflowCheck } from './protobuf-overflow.ts'
 
 /** Generated code for one message, such as that of protobuf-es or ts-proto. */
 export interface ProtobufCodec<T> {
@@ -48,6 +51,11 @@ export interface ProtobufOptions<T = unknown> extends RegistrySerdeOptions<strin
   readonly longs?: ProtobufLongs
   /** `{ encode(value), decode(bytes) }` of generated code, whose values and types then replace plain objects. */
   readonly codec?: ProtobufCodec<T>
+  /**
+   * Also writes a field that the value sets to its default, such as 0 or ''. Google's implementations omit it, so use
+   * this only for a topic whose stored keys have such fields. Defaults to false.
+   */
+  readonly writeDefaults?: boolean
 }
 
 interface ParsedFile extends ProtobufFile {
@@ -63,17 +71,23 @@ export function protobuf<T = unknown>(
   schema?: string | Uint8Array,
   options: ProtobufOptions<T> = {},
 ): Serde<T> {
-  checkSerdeOptions('protobuf', options, ['message', 'longs', 'codec'])
-  const { longs = 'auto', message, codec } = options
+  checkSerdeOptions('protobuf', options, ['message', 'longs', 'codec', 'writeDefaults'])
+  // lograft-client accepts any version of its optional libraries. This method is new in 8.8.
+  if (!('size' in protobufjs.Reader.prototype))
+    throw new InvalidArgument('protobuf needs protobufjs 8.8 or newer: run npm install protobufjs@8')
+  const { longs = 'auto', message, codec, writeDefaults = false } = options
+  checkBoolean('writeDefaults', writeDefaults)
   if (longs !== 'auto' && longs !== 'bigint')
     throw new InvalidArgument(`longs must be 'auto' or 'bigint', not '${longs}'`)
   if (codec !== undefined && options.longs !== undefined)
     throw new InvalidArgument(
       'longs cannot be combined with codec: remove longs, because the codec decodes 64-bit integers',
     )
+  if (codec !== undefined && writeDefaults)
+    throw new InvalidArgument('writeDefaults cannot be combined with codec, because the codec encodes values')
   if (schema === undefined) {
-    if (message !== undefined || codec !== undefined)
-      throw new InvalidArgument('message and codec need a schema')
+    if (message !== undefined || codec !== undefined || writeDefaults)
+      throw new InvalidArgument('message, codec and writeDefaults need a schema')
     return new RegistrySerde(registry, readOnlyFormat(longs), options)
   }
   let format: SchemaFormat
@@ -92,36 +106,45 @@ function formatOf(schema: string, options: ProtobufOptions, longs: ProtobufLongs
     (local) => !indexesOf(file.order.declared, local).includes(-1),
   )
   if (name === undefined) throw new Error(`it has no message ${message}`)
-  const codec = options.codec ?? plainCodec(rootWith(file, references), fullName(file, name), longs)
+  const imported = parseAll(references)
   const expected = fullName(file, name)
+  const type = rootOf([...imported, file]).lookupType(`.${expected}`)
+  const writtenType = options.writeDefaults
+    ? rootOf([...imported, file], true).lookupType(`.${expected}`)
+    : type
+  const codec = options.codec ?? plainCodec(type, longs, writtenType)
+  let indexes: Uint8Array | undefined
   return {
     schemaType: 'PROTOBUF',
-    writer: { schema, write: writerOf(file.order, name, codec) },
-    readerOf(text) {
+    writer: {
+      schema,
+      write(value) {
+        indexes ??= encodeIndexes(file.order, name)
+        return afterHeader(indexes, codec.encode(value))
+      },
+    },
+    async readerOf(text, writersReferences) {
       const writer = parseFile(text)
+      const writersImports = await writersReferences().then(parseAll, (error: unknown) => {
+        // A reader with its own schema needs no access to the subjects of imports.
+        if (error instanceof RegistryFailed && !error.retriable) return imported
+        throw error
+      })
+      const writersType = rootOf([...writersImports, writer]).lookup(`.${expected}`)
+      const check = writersType instanceof protobufjs.Type ? overflowCheck(writersType, type) : null
       return (payload) =>
         readPayload(
           writer.order,
           payload,
           (names, bytes) => {
-            if (names.some((written) => fullName(writer, written) === expected)) return codec.decode(bytes)
-            throw new SerdeFailed(`it is a ${fullName(writer, names[0])}, not a ${expected}`)
+            if (!names.some((written) => fullName(writer, written) === expected))
+              throw new SerdeFailed(`it is a ${fullName(writer, names[0])}, not a ${expected}`)
+            check?.(bytes)
+            return codec.decode(bytes)
           },
           (error) => error instanceof SerdeFailed,
         )
     },
-  }
-}
-
-function writerOf(order: MessageOrder, name: string, codec: ProtobufCodec<unknown>) {
-  const indexes = indexesOf(order.declared, name)
-  const isUnambiguous = indexes.join() === indexesOf(order.withMaps, name).join()
-  const prefix = writeIndexes(indexes).finish()
-  return (value: unknown): Buffer => {
-    if (isUnambiguous) return afterHeader(prefix, codec.encode(value))
-    throw new SerdeFailed(
-      `deserializers disagree about the index of ${name}: declare it before the maps of its outer messages, or at the top level`,
-    )
   }
 }
 
@@ -131,10 +154,11 @@ function readOnlyFormat(longs: ProtobufLongs): SchemaFormat {
     writer: null,
     async readerOf(text, references) {
       const writer = parseFile(text)
-      const root = rootWith(writer, await references())
+      const root = rootOf([...parseAll(await references()), writer])
       return (payload) =>
         readPayload(writer.order, payload, (names, bytes) => {
-          if (names.length === 1) return plainCodec(root, fullName(writer, names[0]), longs).decode(bytes)
+          if (names.length === 1)
+            return plainCodec(root.lookupType(`.${fullName(writer, names[0])}`), longs).decode(bytes)
           throw new SerdeFailed(
             `it is a ${names.join(' or ')}, depending on whether its writer counts maps: pass the schema and the message`,
           )
@@ -143,19 +167,17 @@ function readOnlyFormat(longs: ProtobufLongs): SchemaFormat {
   }
 }
 
-function plainCodec(root: protobufjs.Root, name: string, longs: ProtobufLongs): ProtobufCodec<unknown> {
-  const type = root.lookupType(`.${name}`)
+function plainCodec(type: protobufjs.Type, longs: ProtobufLongs, writtenType = type): ProtobufCodec<unknown> {
   // Throws when the type of a field is unknown.
   for (const field of type.fieldsArray) field.resolve()
   return {
-    encode: (value) => type.encode(messageOfValue(type, value)).finish(),
+    encode: (value) => encodeMessage(writtenType, value, javaScript),
     decode: (bytes) => valueOfMessage(type, decodeMessage(type, bytes as Buffer), longs),
   }
 }
 
-function rootWith(file: ParsedFile, references: readonly ReferencedSchema<unknown>[]): protobufjs.Root {
-  return rootOf([...references.map(({ schema }) => parseFile(textOf(schema))), file])
-}
+const parseAll = (references: readonly ReferencedSchema<unknown>[]): ParsedFile[] =>
+  references.map(({ schema }) => parseFile(textOf(schema)))
 
 function textOf(schema: unknown): string {
   const text = schemaTextOf(schema)
@@ -165,7 +187,7 @@ function textOf(schema: unknown): string {
 
 function parseFile(text: string): ParsedFile {
   const { statements, plainSource } = new StatementTree(text.trim())
-  const { package: packageName = '', root } = protobufjs.parse(plainSource, { keepCase: true })
+  const { package: packageName = '', root } = parsePlainSource(plainSource, false)
   const space = packageName === '' ? root : root.lookup(packageName)
   const { nested: declarations = {} } = (space?.toJSON() ?? {}) as protobufjs.INamespace
   return { packageName, declarations, order: messageOrder(statements) }

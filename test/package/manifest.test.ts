@@ -68,7 +68,7 @@ t.test(
     const withScript = locked.filter(([, { dev, hasInstallScript }]) => hasInstallScript && !dev)
     t.strictSame(
       withScript.map(([path]) => path),
-      ['node_modules/lz4', 'node_modules/protobufjs'],
+      ['node_modules/lz4'],
     )
   },
 )

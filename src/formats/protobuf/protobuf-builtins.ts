@@ -70,6 +70,9 @@ const sources: { readonly [packageName: string]: string } = {
   `,
 }
 
+/** The types of descriptor.proto. The module exports their namespace, which its declarations do not say. */
+export const descriptorRoot = (descriptor as unknown as protobuf.Namespace).root
+
 const inProtobufjs = ['any', 'duration', 'empty', 'field_mask', 'struct', 'timestamp', 'wrappers']
 
 export interface ProtobufFile {
@@ -87,7 +90,7 @@ export function builtinFiles(): readonly ProtobufFile[] {
         new protobuf.Root().addJSON(protobuf.common.get(`google/protobuf/${name}.proto`)?.nested ?? {}),
       ),
     ),
-    fileOf('google.protobuf', descriptor.FileDescriptorProto.root),
+    fileOf('google.protobuf', descriptorRoot),
     ...Object.entries(sources).map(([name, source]) =>
       fileOf(name, protobuf.parse(`syntax = "proto3"; package ${name}; ${source}`, { keepCase: true }).root),
     ),

@@ -34,8 +34,7 @@ export function messageOrder(statements: readonly Statement[]): MessageOrder {
 }
 
 /** line_items becomes LineItemsEntry. */
-export const mapEntryName = (field: string): string =>
-  `${field.replace(/(^|_)([a-z])/g, (_, __, letter) => letter.toUpperCase())}Entry`
+export const mapEntryName = (field: string): string => `${protobuf.util.jsonName(`_${field}`)}Entry`
 
 /** The messages that indexes may stand for, by their names within the package. Python's reading comes first. */
 export type MessageNames = readonly [string, ...string[]]
@@ -68,13 +67,21 @@ function readIndexes(reader: protobuf.Reader): number[] {
   return count === 0 ? [0] : Array.from({ length: count }, () => reader.sint32())
 }
 
-/** The first message is abbreviated as an empty list. */
-export function writeIndexes(indexes: readonly number[]): protobuf.Writer {
+/**
+ * Returns the indexes with which a payload of this message begins.
+ * @throws Error if some deserializers would take them for a different message
+ */
+export function encodeIndexes({ declared, withMaps }: MessageOrder, name: string): Uint8Array {
+  const indexes = indexesOf(declared, name)
+  if (indexes.join() !== indexesOf(withMaps, name).join())
+    throw new Error(
+      `deserializers disagree about the index of ${name}: declare it before the maps of its outer messages, or at the top level`,
+    )
+  // The first message is abbreviated as an empty list.
   const written = indexes.length === 1 && indexes[0] === 0 ? [] : indexes
-  return written.reduce(
-    (writer, index) => writer.sint32(index),
-    protobuf.Writer.create().sint32(written.length),
-  )
+  return written
+    .reduce((writer, index) => writer.sint32(index), protobuf.Writer.create().sint32(written.length))
+    .finish()
 }
 
 export const firstMessage = (order: MessageOrder): string => messagesAt(order, [0])[0]

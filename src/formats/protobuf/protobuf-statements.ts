@@ -42,7 +42,10 @@ export class StatementTree {
   readonly statements: readonly Statement[]
   /** The source for protobufjs, with `(optionN) = 0` in place of `hiddenOptions[N]`. Lines keep their numbers. */
   plainSource = ''
-  /** Custom options, lists and messages. protobufjs rejects much of their syntax, and drops repeated values. */
+  /**
+   * Custom options, lists, messages and defaults. protobufjs rejects much of their syntax, drops repeated values, and
+   * rounds integers.
+   */
   readonly hiddenOptions: Option[] = []
   /** The error of the first malformed option. A serde can ignore it, as custom options do not change the encoding. */
   optionError: unknown = null
@@ -94,7 +97,11 @@ export class StatementTree {
     const values = ([option.value] as unknown[]).flat(depthMax)
     const isLiteral = values.length === 1 && typeof values[0] === 'string'
     // The features of an edition change the encoding, so protobufjs must see them.
-    if (option.name.includes('(') || (!isLiteral && option.name !== 'features')) {
+    if (
+      option.name.includes('(') ||
+      option.name === 'default' ||
+      (!isLiteral && option.name !== 'features')
+    ) {
       const lineFeeds = this.#source.slice(start, this.#position).replace(/[^\n]/g, '')
       this.plainSource += `${this.#source.slice(this.#copied, start)} (option${this.hiddenOptions.length}) = 0${lineFeeds}`
       this.hiddenOptions.push(option)

@@ -59,4 +59,4 @@ export interface SchemaType<Schema extends ParsedSchema = ParsedSchema> {
  * Records hold a hash of their schema's meaning, so that a registration need not parse the subject's earlier versions.
  * Change this prefix whenever the output of a `SchemaType.meaning` changes: stored hashes are then computed again.
  */
-export const meaningPrefix = '1:'
+export const meaningPrefix = '2:'

@@ -21,7 +21,8 @@ t.test(
   },
 )
 
-const proto3 = (body: string): string => `syntax = "proto3"; ${body}`
+const proto3 = (body: string): string =>
+  /^(syntax|edition)/.test(body) ? body : `syntax = "proto3"; ${body}`
 
 /** Registers a writer's schema, and returns functions that read payloads and write values, both in hex. */
 async function withWriter(t: Test, body: string) {
@@ -92,7 +93,7 @@ t.test('getters and any view of bytes are written', async (t) => {
 
 t.test('a number that would become an infinite float is refused', async (t) => {
   const { write } = await withWriter(t, 'message M { float f = 1; }')
-  await t.rejects(write({ f: 1e300 }), { message: /f must be of type float/ })
+  await t.rejects(write({ f: 1e300 }), { message: /f must be "float"/ })
   t.equal(await write({ f: Number.POSITIVE_INFINITY }), '000d0000807f')
 })
 
@@ -110,3 +111,98 @@ t.test(
     await t.rejects(write({ a: 7 }, { message: 'M.A' }), { code: 'SERDE_FAILED', message: /before the maps/ })
   },
 )
+
+t.test('a default is written only by a field with presence, a map, or with writeDefaults', async (t) => {
+  const { write } = await withWriter(
+    t,
+    `enum E { A = 0; } message M { int64 n = 1; string s = 2; bytes b = 3; bool t = 4; E e = 5; float f = 6;
+      optional int32 o = 7; map<int32, string> m = 8; }`,
+  )
+  const zeros = { n: 0n, s: '', b: Buffer.alloc(0), t: false, e: 'A', f: 1e-60 }
+  t.equal(await write(zeros), '00')
+  t.equal(await write({ f: -0, o: 0, m: { 0: '' } }), '00' + '3500000080' + '3800' + '420408001200')
+  t.equal(await write(zeros, { writeDefaults: true }), '00' + '080012001a00200028003500000000')
+  t.equal(await write({}, { writeDefaults: true }), '00')
+})
+
+t.test(
+  'the features of an edition decide presence and the encoding of messages, but not of maps',
+  async (t) => {
+    const { read, write } = await withWriter(
+      t,
+      `edition = "2024"; option features.message_encoding = DELIMITED;
+    message M { int32 a = 1; int32 b = 2 [features.field_presence = IMPLICIT]; map<bool, M> m = 3; M g = 4; }`,
+    )
+    const hex = '00' + '0800' + '1a0408001200' + '2324'
+    const empty = { b: 0, m: {} }
+    const value = { a: 0, b: 0, m: { false: empty }, g: empty }
+    t.equal(await write(value), hex)
+    t.strictSame(await read(hex), value)
+    t.equal(await write(empty, { writeDefaults: true }), '001000')
+  },
+)
+
+t.test("an integer that the reader's type cannot hold fails the record, also with a codec", async (t) => {
+  const schemaOf = (type: string) =>
+    `message M { repeated N n = 1; bool after = 2; } message N { ${type} x = 1; } enum E { A = 0; }`
+  const codec = { encode: () => Buffer.alloc(0), decode: () => 'decoded' }
+  for (const [from, to, fits, overflows] of [
+    ['int64', 'int32', -(2 ** 31), 1_767_323_045_678],
+    ['int64', 'int32', 2 ** 31 - 1, 2 ** 31],
+    ['int64', 'E', 5, 2 ** 32],
+    ['uint32', 'int32', 5, 2 ** 32 - 1],
+    ['int32', 'uint32', 5, -1],
+    ['int32', 'uint64', 5, -1],
+    ['uint64', 'int64', 2n ** 63n - 1n, 2n ** 63n],
+    ['sint64', 'sint32', -5, 2 ** 31],
+    ['sfixed32', 'fixed32', 5, -1],
+    ['fixed64', 'sfixed64', 5, 2n ** 64n - 1n],
+    ['int32', 'bool', 1, 2],
+    ['sint32', 'int32', 0, 1],
+  ] as const) {
+    const { read, write } = await withWriter(t, schemaOf(from))
+    const [small = '', large = ''] = await Promise.all(
+      [fits, overflows].map((x) => write({ n: [{ x }], after: true })),
+    )
+    t.strictSame(await read(small, schemaOf(to)), { n: [{ x: to === 'bool' || fits }], after: true })
+    for (const options of [{}, { codec }])
+      await t.rejects(read(large, schemaOf(to), options), {
+        code: 'SERDE_FAILED',
+        message: `N.x has the ${from} ${overflows}, which`,
+      })
+  }
+})
+
+t.test('bytes that their own schema cannot hold fail, and padded integers do not', async (t) => {
+  const { read } = await withWriter(
+    t,
+    'syntax = "proto2"; message M { optional int32 n = 1; repeated uint32 r = 2; optional string s = 3; }',
+  )
+  for (const hex of ['00 08808080808001', '00 1205 8080808010', '00 1a01ff'])
+    await t.rejects(read(hex), { code: 'SERDE_FAILED' }, hex)
+  t.strictSame(await read('00 08818080808000 1007 7801'), { n: 1, r: [7] })
+  t.strictSame(await read('00 08ffffffff0f'), { n: -1, r: [] })
+})
+
+t.test('a closed enum is written only with its values, and the first of two aliases is read', async (t) => {
+  const { read, write } = await withWriter(
+    t,
+    'syntax = "proto2"; message M { repeated E e = 1; enum E { option allow_alias = true; A = 1; B = 1; } }',
+  )
+  t.equal(await write({ e: ['B', 1] }), '0008010801')
+  await t.rejects(write({ e: [2] }), { message: /e\.0 must be a value of E, not 2/ })
+  t.strictSame(await read('00 0801 0802'), { e: ['A', 2] })
+})
+
+t.test('the client accepts and refuses what HTTP does', async (t) => {
+  const { write } = await withWriter(
+    t,
+    'message M { string s = 1 [json_name = "text"]; int64 n = 2; google.protobuf.Duration d = 3; M m = 4; }',
+  )
+  t.equal(await write({ text: 'a', n: '5', d: '1s' }), '000a016110051a020801')
+  await t.rejects(write({ s: '\ud83d' }), { message: /s has half of a surrogate pair/ })
+  await t.rejects(write({ other: null }), { message: /"other", which is not a field/ })
+  const circular: { m?: object } = {}
+  circular.m = circular
+  await t.rejects(write(circular), { message: /deeper than 100 levels/ })
+})

@@ -96,13 +96,13 @@ t.test('generated code replaces plain objects', async (t) => {
 
 t.test('an invalid Protobuf value or schema names its fault', async (t) => {
   for (const [value, message] of [
-    [{ id: -1 }, /id must be of type uint64/],
+    [{ id: -1 }, /id must be "uint64"/],
     [{ id: 2 ** 53 }, /id must be/],
     [{ lines: [{ count: '1' }] }, /lines\.0\.count must be/],
     [{ state: 'LOST' }, /state must be a value of State/],
-    [{ at: new Date() }, /at must be an object \(Timestamp\)/],
+    [{ at: new Date() }, /at must be a Timestamp such as/],
     [{ token: Buffer.alloc(1), cash: 1 }, /both token and cash/],
-    [{ colour: 1 }, /colour is not a field/],
+    [{ colour: 1 }, /"colour", which is not a field/],
   ] as const) {
     t.match(await failure(write(orders, 'orders', value)), { code: 'SERDE_FAILED', message })
   }

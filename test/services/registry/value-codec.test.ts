@@ -118,10 +118,11 @@ t.test('Protobuf types of the imports that need no reference', async (t) => {
 
 t.test('Protobuf messages are chosen by name, and invalid input names its field', async (t) => {
   const text = `package shop; message A { fixed32 n = 1; oneof o { string b = 2; uint32 item_count = 3; } }
-    message B { map<string, A> m = 1; message C { bool c = 1; } }`
+    message B { message C { bool c = 1; } map<string, A> m = 1; message E {} }`
   const codec = await loadCodec(7, proto3(text))
   const nested = codec.encode('{"c":true}', 'shop.B.C')
-  t.strictSame([nested, codec.messageOf(nested)], [framed('0402020801'), 'B.C'])
+  t.strictSame([nested, codec.messageOf(nested)], [framed('0402000801'), 'B.C'])
+  t.throws(() => codec.encode('{}', 'B.E'), { message: /disagree about the index of B.E/ })
   t.equal(codec.decode(codec.encode('{"itemCount":0,"b":null}')), '{"item_count":0}')
   t.equal(codec.decode(framed('0d01000000')), '{"n":1}', 'without indexes')
   t.throws(() => codec.encode('{}', 'D'), { message: /no message D; it has A, B, B.C/ })
@@ -179,10 +180,46 @@ t.test('text that would be stored damaged or unreadable is rejected', async (t) 
   t.equal(uuid.decode(uuid.encode(json)), json)
 })
 
-t.test('the fields of google.protobuf.Value may have their declared names', async (t) => {
+t.test('a google.protobuf.Value holds any JSON, also an object that looks like its fields', async (t) => {
   const schema = 'import "google/protobuf/struct.proto"; message A { google.protobuf.Value x = 1; }'
+  const key = Buffer.from('stringValue').toString('hex')
+  bothWays(
+    t,
+    await loadCodec(7, proto3(schema)),
+    '{"x":{"stringValue":"a"}}',
+    `000a162a140a120a0b${key}12031a0161`,
+  )
+})
+
+t.test('an export keeps its bytes if it shows zeros, long floats, or a Value as a message', async (t) => {
+  const schema = 'message A { int32 n = 1; google.protobuf.Value x = 2; float f = 3; }'
   const codec = await loadCodec(7, proto3(schema))
-  t.strictSame(codec.encode('{"x":{"string_value":"a"}}'), codec.encode('{"x":{"stringValue":"a"}}'))
+  const stored = framed('00080012031a01611d85eb9f41')
+  t.equal(codec.decode(stored), '{"x":"a","f":19.99}')
+  t.strictSame(
+    codec.encode('{"n":0,"x":{"stringValue":"a"},"f":19.989999771118164}', undefined, stored),
+    stored,
+  )
+  t.strictSame(codec.encode('{"n":0,"x":"b"}', undefined, stored), framed('0012031a0162'))
+  t.strictSame(codec.encode('{"x":null}', undefined, framed('00')), framed('0012020800'))
+})
+
+t.test('the maps of Java, and maps with a json_name, are objects', async (t) => {
+  const entry = 'message TagsEntry { option map_entry = true; string value = 2; string key = 1; }'
+  for (const field of [`${entry} repeated .A.TagsEntry`, 'map<string, string>']) {
+    const codec = await loadCodec(7, proto3(`message A { ${field} tags = 1 [json_name = "labels"]; }`))
+    bothWays(t, codec, '{"tags":{"a":""}}', '000a050a01611200')
+    t.strictSame(codec.encode('{"labels":{"a":""}}'), framed('000a050a01611200'))
+  }
+})
+
+t.test('a stored schema that uses a reserved number still reads its records', async (t) => {
+  bothWays(
+    t,
+    await loadCodec(7, proto3('message A { reserved 1, 5 to 7; int32 n = 1; }')),
+    '{"n":1}',
+    '000801',
+  )
 })
 
 t.test("Protobuf's own JSON mapping is accepted as input", async (t) => {
@@ -202,14 +239,10 @@ t.test("Protobuf's own JSON mapping is accepted as input", async (t) => {
     ['StringValue', '"text"', '{"value":"text"}'],
     ['Int64Value', '9007199254740993', '{"value":"9007199254740993"}'],
     ['BytesValue', '"_w"', '{"value":"/w=="}'],
-    ['Value', 'null', '{"nullValue":"NULL_VALUE"}'],
-    ['Value', '{}', '{"structValue":{}}'],
-    ['ListValue', '[2.0,"a",true]', '{"values":[{"numberValue":2},{"stringValue":"a"},{"boolValue":true}]}'],
-    [
-      'Struct',
-      '{"fields":[null]}',
-      '{"fields":{"fields":{"listValue":{"values":[{"nullValue":"NULL_VALUE"}]}}}}',
-    ],
+    ['Value', 'null', 'null'],
+    ['Value', '{}', '{}'],
+    ['ListValue', '[2.0,"a",true]', '[2,"a",true]'],
+    ['Struct', '{"fields":[null,{},[],0,""]}', '{"fields":[null,{},[],0,""]}'],
     ['Any', '{"@type":"t/B","n":1}', any('B', 'CAE=')],
     [
       'Any',

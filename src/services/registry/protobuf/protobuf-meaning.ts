@@ -4,6 +4,7 @@
  */
 import type protobuf from 'protobufjs'
 import { sortedJson } from '../json-text.ts'
+import { defaultValueOf } from './protobuf-literals.ts'
 import { definitionOf, isMessage, type ProtobufSchema } from './protobuf-schema.ts'
 
 export function protobufMeaning(schema: ProtobufSchema): string {
@@ -22,6 +23,7 @@ export function protobufMeaning(schema: ProtobufSchema): string {
     )
   const fieldOf = (field: protobuf.IField, scope: string): protobuf.IField => ({
     ...field,
+    options: { ...field.options, default: defaultValueOf(field) },
     type: definitionOf(schema, field.type, scope)?.name ?? field.type.replace(/^\./, ''),
   })
   return JSON.stringify(

@@ -4,7 +4,8 @@
  * @source confluent/meta.proto
  */
 import protobuf from 'protobufjs'
-import descriptor from 'protobufjs/ext/descriptor/index.js'
+import { descriptorRoot } from '../../../formats/protobuf/protobuf-builtins.ts'
+import { unquote } from './protobuf-literals.ts'
 
 interface Meta {
   readonly doc?: string
@@ -33,7 +34,7 @@ const optionsTypes = {
  * the option's name.
  */
 export const FileDescriptorProto = ((): protobuf.Type => {
-  const root = protobuf.Root.fromJSON(descriptor.FileDescriptorProto.root.toJSON())
+  const root = protobuf.Root.fromJSON(descriptorRoot.toJSON())
   const source =
     'syntax = "proto3"; message Meta { string doc = 1; map<string, string> params = 2; repeated string tags = 3; }'
   protobuf.parse(source, root)
@@ -68,31 +69,4 @@ export function metaOfOption(values: readonly MetaOption[]): Meta {
     ),
     tags: values.flatMap(({ tags = [] }) => tags).map(unquote),
   }
-}
-
-const escapes: Readonly<Record<string, string>> = {
-  n: '\n',
-  r: '\r',
-  t: '\t',
-  a: '\x07',
-  b: '\b',
-  f: '\f',
-  v: '\v',
-}
-
-/** Numeric escapes stand for bytes of UTF-8. */
-function unquote(literal: unknown): string {
-  if (typeof literal !== 'string') return ''
-  const bytes = Buffer.from(literal.replace(/^"|"$/g, '')).toString('latin1')
-  const unescaped = bytes.replace(
-    /\\(?:([0-7]{1,3})|x([\da-f]{1,2})|u([\da-f]{4})|(.))/gi,
-    (_, octal, hex, unit, other: string) => {
-      if (other !== undefined) return escapes[other] ?? other
-      const character = String.fromCharCode(
-        Number.parseInt(octal ?? hex ?? unit, octal === undefined ? 16 : 8),
-      )
-      return unit === undefined ? character : Buffer.from(character).toString('latin1')
-    },
-  )
-  return Buffer.from(unescaped, 'latin1').toString()
 }

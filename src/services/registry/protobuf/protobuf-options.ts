@@ -19,8 +19,9 @@ export function restoreOptions<T>(json: T, hidden: readonly Option[]): T {
   return { ...Object.fromEntries(others), ...toJson(custom) } as T
 }
 
-/** `(.a.b).c` has the path `(a.b)`, `c`. */
-const pathOf = ({ name }: Option): string[] => name.replaceAll('(.', '(').match(/\(.*?\)|[^.(]+/g) ?? []
+/** `(.a.b).c` has the path `(a.b)`, `c`. A custom feature is one step, so that it does not replace the standard ones. */
+const pathOf = ({ name }: Option): string[] =>
+  name.replaceAll('(.', '(').match(/(?:^features\.)?\(.*?\)|[^.(]+/g) ?? []
 
 function merge(into: OptionMessage, [name = '', ...rest]: readonly string[], value: OptionValue): void {
   const known = into.get(name) ?? []

@@ -1,8 +1,8 @@
 /** A Protobuf message in JSON, as a start for editing. */
 import protobuf from 'protobufjs'
-import { entryTypeOf } from '../../../formats/protobuf/protobuf-root.ts'
+import { entryOf } from '../../../formats/protobuf/protobuf-root.ts'
+import { textForms, wellKnownName } from '../../../formats/protobuf/protobuf-well-known.ts'
 import { SampleBudget } from '../sample-budget.ts'
-import { textForms } from './protobuf-well-known.ts'
 
 /** It has every field, except for the later members of a oneof and where a message would contain itself. */
 export function protobufSample(root: protobuf.Type, nowMs: number): unknown {
@@ -10,11 +10,13 @@ export function protobufSample(root: protobuf.Type, nowMs: number): unknown {
 
   function messageSample(type: protobuf.Type, outer: readonly protobuf.Type[]): unknown {
     if (outer.includes(type)) return undefined
-    if (type.fullName === '.google.protobuf.Timestamp') return new Date(nowMs).toISOString()
-    if (/^\.google\.protobuf\.(Struct|Value|ListValue|Any)$/.test(type.fullName)) return {}
+    const name = wellKnownName(type)
+    if (name === 'Timestamp') return new Date(nowMs).toISOString()
+    if (name === 'ListValue') return []
+    if (['Struct', 'Value', 'Any'].includes(name)) return {}
     const fields = type.fieldsArray.filter((field) => (field.partOf?.fieldsArray[0] ?? field) === field)
     return (
-      textForms.get(type.fullName)?.example ??
+      textForms.get(name)?.example ??
       Object.fromEntries(fields.map((field) => [field.name, fieldSample(field, [...outer, type])]))
     )
   }
@@ -23,10 +25,9 @@ export function protobufSample(root: protobuf.Type, nowMs: number): unknown {
     budget.spend()
     field.resolve()
     if (!field.repeated) return valueSample(field, outer)
-    const [key, item] = entryTypeOf(field)?.fieldsArray ?? []
-    if (key === undefined || item === undefined)
-      return [valueSample(field, outer)].filter((value) => value !== undefined)
-    return { [String(scalarSample(key.type)) || 'key']: fieldSample(item, outer) }
+    const entry = entryOf(field)
+    if (entry === null) return [valueSample(field, outer)].filter((value) => value !== undefined)
+    return { [String(scalarSample(entry.key.type)) || 'key']: fieldSample(entry.value, outer) }
   }
 
   function valueSample({ resolvedType, type }: protobuf.Field, outer: readonly protobuf.Type[]): unknown {

@@ -5,6 +5,7 @@
 import protobuf from 'protobufjs'
 import { messageOf } from '../../../base/errors.ts'
 import { type MessageOrder, messageOrder } from '../../../formats/protobuf/protobuf-order.ts'
+import { parsePlainSource } from '../../../formats/protobuf/protobuf-root.ts'
 import { type Statement, StatementTree } from '../../../formats/protobuf/protobuf-statements.ts'
 import { invalidSchema } from '../errors.ts'
 import type { ParsedSchema, ReferencedSchema } from '../schema-type.ts'
@@ -44,6 +45,8 @@ export interface ProtobufSchema extends ParsedSchema {
   readonly references: readonly ReferencedSchema<ProtobufSchema>[]
   /** The options of the file. */
   readonly options: Readonly<Record<string, unknown>>
+  /** The standard features that the file sets. protobufjs copies them into the options of its declarations. */
+  readonly features: Readonly<Record<string, unknown>>
   readonly declarations: Readonly<Record<string, protobuf.AnyNestedObject>>
   readonly order: MessageOrder
   /** This file and all that it imports. */
@@ -74,13 +77,15 @@ export const isScalar = (type: string): boolean => scalars.has(type)
 export function parseProtobuf(
   text: string,
   references: readonly ReferencedSchema<ProtobufSchema>[],
+  isNew = true,
 ): ProtobufSchema {
   try {
     if (text.trim() === '') throw new Error('it is empty')
-    const given = /^[\w+/=\s]+$/.test(text) ? textOfDescriptor(text) : text
+    const isDescriptor = /^[\w+/=\s]+$/.test(text)
+    const given = isDescriptor ? textOfDescriptor(text) : text
     const { statements, plainSource, hiddenOptions, optionError } = new StatementTree(given)
     if (optionError !== null) throw optionError
-    const { package: packageName = '', imports = [], root } = protobuf.parse(plainSource, { keepCase: true })
+    const { package: packageName = '', imports = [], root } = parsePlainSource(plainSource, isNew)
     const [syntax = 'proto2'] = stringsAfter(/^(syntax|edition) =/, statements)
     if (!/^(proto[23]|\d{4})$/.test(syntax)) throw new Error(`the syntax ${syntax} is not known`)
     for (const file of imports) {
@@ -109,7 +114,16 @@ export function parseProtobuf(
         return protobufText(statements, packageName)
       },
       source: given,
-      earlierTexts: [formatProtobuf(given)],
+      get earlierTexts() {
+        if (!isDescriptor) return [formatProtobuf(given)]
+        const earlier = textOfDescriptor(text, true)
+        return [
+          earlier,
+          formatProtobuf(earlier),
+          protobufText(new StatementTree(earlier).statements, packageName),
+        ]
+      },
+      features: featuresOf(statements),
       packageName,
       syntax,
       imports,
@@ -131,6 +145,17 @@ export function parseProtobuf(
 
 const stringsAfter = (head: RegExp, statements: readonly Statement[]): string[] =>
   statements.flatMap(({ words }) => (head.test(words.join(' ')) ? (words[2]?.slice(1, -1) ?? []) : []))
+
+function featuresOf(statements: readonly Statement[]): Record<string, unknown> {
+  const options = statements.flatMap(({ kind, options }) => (kind === 'option' ? options : []))
+  return Object.fromEntries(
+    options.flatMap(({ name, value }) => {
+      if (name === 'features' && value instanceof Map)
+        return [...value].map(([key, values]) => [key, values.at(-1)])
+      return /^features\.\w+$/.test(name) ? [[name.slice('features.'.length), value]] : []
+    }),
+  )
+}
 
 /** Adds the messages and enums to `own`, recursively. `scope` is the message that declares them. */
 function define(

@@ -11,6 +11,7 @@ import type {
   MessageDescriptor,
   NumberRange,
 } from './protobuf-descriptor.ts'
+import { defaultValueOf } from './protobuf-literals.ts'
 import { FileDescriptorProto, isMetaOption, metaOfOption } from './protobuf-meta.ts'
 import { definitionOf, isMessage, isScalar, type ProtobufSchema, qualifiedType } from './protobuf-schema.ts'
 
@@ -19,9 +20,9 @@ export function descriptorOf(schema: ProtobufSchema): string {
   const { packageName, syntax, imports, publicImports, declarations } = schema
   const file = {
     package: packageName,
-    syntax,
+    ...(syntax.startsWith('proto') ? { syntax } : { syntax: 'editions', edition: `EDITION_${syntax}` }),
     dependency: imports,
-    options: camelCase(schema.options),
+    options: camelCase({ ...schema.options, features: schema.features }),
     publicDependency: imports.flatMap((name, index) => (publicImports.includes(name) ? [index] : [])),
     ...declared(schema, declarations, packageName),
   }
@@ -33,7 +34,8 @@ export function descriptorOf(schema: ProtobufSchema): string {
 function declared(schema: ProtobufSchema, declarations: ProtobufSchema['declarations'], scope: string) {
   const messages: MessageDescriptor[] = []
   const enums: EnumDescriptor[] = []
-  for (const [name, one] of Object.entries(declarations)) {
+  for (const [name, given] of Object.entries(declarations)) {
+    const one = scope === schema.packageName ? withoutFeatures(given, schema.features) : given
     if (isMessage(one)) messages.push(messageOf(schema, name, one, scope === '' ? name : `${scope}.${name}`))
     else if ('values' in one) {
       const value = Object.entries(one.values).map(([name, number]) => ({
@@ -43,11 +45,34 @@ function declared(schema: ProtobufSchema, declarations: ProtobufSchema['declarat
           (one as { valuesOptions?: Record<string, DescriptorOptions> }).valuesOptions?.[name],
         ),
       }))
-      enums.push({ name, value, options: camelCase(one.options) })
+      const { reserved = [] } = one as Pick<protobuf.IType, 'reserved'>
+      enums.push({
+        name,
+        value,
+        options: camelCase(one.options),
+        reservedRange: rangesOf(reserved, 0),
+        reservedName: reserved.filter((name) => typeof name === 'string'),
+      })
     }
   }
   return { messageType: messages, enumType: enums }
 }
+
+/** Removes the features that a declaration only inherits from its file. */
+function withoutFeatures(
+  declaration: protobuf.AnyNestedObject,
+  inherited: DescriptorOptions,
+): protobuf.AnyNestedObject {
+  const { options } = declaration
+  const own = Object.entries(options?.features ?? {}).filter(([name, value]) => inherited[name] !== value)
+  return { ...declaration, options: { ...options, features: Object.fromEntries(own) } }
+}
+
+/** @param pastEnd 1 for a message, whose ranges exclude their end, and 0 for an enum */
+const rangesOf = (all: readonly (number[] | string)[], pastEnd: number): NumberRange[] =>
+  all.flatMap((one) =>
+    typeof one === 'string' ? [] : [{ start: one[0] ?? 0, end: (one[1] ?? 0) + pastEnd }],
+  )
 
 function messageOf(
   schema: ProtobufSchema,
@@ -68,17 +93,21 @@ function messageOf(
   const field = Object.entries(message.fields).map(([name, one]): FieldDescriptor => {
     const oneofIndex = oneofIndexes.get(name)
     const isOptional = one.options?.proto3_optional === true
+    const defaultValue = defaultValueOf(one)
     const common = {
       name,
       number: one.id,
       options: camelCase(one.options),
       ...(oneofIndex === undefined ? {} : { oneofIndex }),
       ...(isOptional ? { proto3Optional: true } : {}),
-      ...(one.options?.default === undefined ? {} : { defaultValue: String(one.options.default) }),
+      ...(defaultValue === undefined ? {} : { defaultValue }),
+      ...(one.options?.json_name === undefined ? {} : { jsonName: String(one.options.json_name) }),
     }
     if (!('keyType' in one)) {
       const label = `LABEL_${(one.rule ?? 'optional').toUpperCase()}`
-      return { ...common, label, ...typeFields(schema, one.type, scope) }
+      const type = typeFields(schema, one.type, scope)
+      // protobufjs changes only the first letter of a group's name.
+      return { ...common, label, ...type, name: type.type === 'TYPE_GROUP' ? name.toLowerCase() : name }
     }
     const entry = mapEntryName(name)
     entries.push({
@@ -98,8 +127,6 @@ function messageOf(
     return { ...common, label: 'LABEL_REPEATED', type: 'TYPE_MESSAGE', typeName: `.${scope}.${entry}` }
   })
   const reserved = message.reserved ?? []
-  const ranges = (all: readonly (number[] | string)[]): NumberRange[] =>
-    all.flatMap((one) => (typeof one === 'string' ? [] : [{ start: one[0] ?? 0, end: (one[1] ?? 0) + 1 }]))
   return {
     name,
     field,
@@ -107,8 +134,8 @@ function messageOf(
     enumType,
     oneofDecl: oneofs.map(([name]) => ({ name })),
     options: camelCase(message.options),
-    extensionRange: ranges(message.extensions ?? []),
-    reservedRange: ranges(reserved),
+    extensionRange: rangesOf(message.extensions ?? [], 1),
+    reservedRange: rangesOf(reserved, 1),
     reservedName: reserved.filter((one): one is string => typeof one === 'string'),
   }
 }
@@ -138,13 +165,16 @@ function typeFields(
   return { type: `TYPE_${kind}`, typeName: `.${found.name}` }
 }
 
-function camelCase(options: DescriptorOptions = {}): DescriptorOptions {
+function camelCase(options?: DescriptorOptions): DescriptorOptions {
+  if (options === undefined) return {}
   const known = Object.entries(options).filter(
     ([name, value]) =>
-      /^[a-z_]+$/.test(name) && typeof value !== 'object' && !['default', 'proto3_optional'].includes(name),
+      /^[a-z_]+$/.test(name) && typeof value !== 'object' && !['json_name', 'proto3_optional'].includes(name),
   )
   const metas = Object.entries(options).filter(([name]) => isMetaOption(name))
+  const features = camelCase(options.features as DescriptorOptions | undefined)
   return Object.fromEntries([
+    ...(Object.keys(features).length === 0 ? [] : [['features', features]]),
     ...known.map(([name, value]) => [name.replace(/_([a-z])/g, (_, letter) => letter.toUpperCase()), value]),
     ...metas.map(([name, values]) => [name, metaOfOption(values as object[])]),
   ])

@@ -4,17 +4,13 @@
  */
 import type protobuf from 'protobufjs'
 import { decodeMessage } from '../../../formats/protobuf/protobuf-decoder.ts'
-import {
-  firstMessage,
-  indexesOf,
-  readPayload,
-  writeIndexes,
-} from '../../../formats/protobuf/protobuf-order.ts'
+import { encodeMessage } from '../../../formats/protobuf/protobuf-input.ts'
+import { encodeIndexes, firstMessage, readPayload } from '../../../formats/protobuf/protobuf-order.ts'
 import { rootOf } from '../../../formats/protobuf/protobuf-root.ts'
 import { parseValue } from '../json-scalars.ts'
-import { withNumbers } from '../json-text.ts'
+import { type Json, withNumbers } from '../json-text.ts'
 import type { PayloadCodec } from '../schema-type.ts'
-import { messageOfJson, messageToJson } from './protobuf-json.ts'
+import { jsonNotation, messageToJson } from './protobuf-json.ts'
 import { protobufSample } from './protobuf-sample.ts'
 import { inPackage, type ProtobufSchema } from './protobuf-schema.ts'
 
@@ -23,7 +19,11 @@ export function protobufCodec(schema: ProtobufSchema): PayloadCodec {
   const root = rootOf(files)
   const typeOf = (name: string): protobuf.Type => root.lookupType(`.${inPackage(packageName, name)}`)
   const read = (payload: Buffer) =>
-    readPayload(order, payload, ([name], bytes) => ({ name, message: decodeMessage(typeOf(name), bytes) }))
+    readPayload(order, payload, ([name], bytes) => ({
+      name,
+      bytes,
+      message: decodeMessage(typeOf(name), bytes),
+    }))
   return {
     decode(payload) {
       const { name, message } = read(payload)
@@ -34,14 +34,36 @@ export function protobufCodec(schema: ProtobufSchema): PayloadCodec {
       return name === firstMessage(order) ? undefined : name
     },
     sample: (nowMs, given = firstMessage(order)) => protobufSample(typeOf(localNameOf(schema, given)), nowMs),
-    encode(json, given = firstMessage(order)) {
+    encode(json, given = firstMessage(order), original) {
       const name = localNameOf(schema, given)
       const type = typeOf(name)
-      const writer = writeIndexes(indexesOf(order.withMaps, name))
-      return Buffer.from(type.encode(messageOfJson(type, parseValue(json)), writer).finish())
+      const value = parseValue(json)
+      const before = original && read(original)
+      if (original && before?.name === name && describes(value, type, before.bytes)) return original
+      const bytes = encodeMessage(type, value, jsonNotation)
+      return Buffer.concat([encodeIndexes(order, name), bytes])
     },
   }
 }
+
+/**
+ * Whether the JSON of an export still describes the message beside it, whose bytes must then stay as they are. An export
+ * may show fields with their default, and a Struct or Value as an ordinary message.
+ */
+function describes(json: Json, type: protobuf.Type, bytes: Buffer): boolean {
+  const expected = Buffer.from(type.encode(type.decode(bytes)).finish())
+  // Only the JSON that a Value holds can have null.
+  return (hasNull(json) ? [true] : [true, false]).some((unwrapsValues) => {
+    try {
+      return expected.equals(encodeMessage(type, json, { ...jsonNotation, unwrapsValues }))
+    } catch {
+      return false
+    }
+  })
+}
+
+const hasNull = (json: Json): boolean =>
+  json === null || (typeof json === 'object' && Object.values(json).some(hasNull))
 
 /** Accepts a name with or without the package. */
 function localNameOf({ own, definitions }: ProtobufSchema, given: string): string {
