@@ -37,7 +37,7 @@ export function recordMicros(): Micro[] {
   const rules = {
     partition: 'micro-0',
     topic,
-    request: { version: 9, nowMs: Date.now(), allowsDelays: true },
+    request: { version: 9, nowMs: Date.now() },
   }
   return [
     { what: 'crc32c of 100 B', pieces: 100, run: () => times(100, () => crc32c(value)) },

@@ -61,7 +61,7 @@ export interface TombstoneRetention {
   /** Those below this offset are removed after `delete.retention.ms`; the others stay. */
   readonly removalOffset: number
   /**
-   * The brokers that keep the offset from advancing. `reason` is 'offline', 'upgrade' (it runs an older release),
+   * The brokers that keep the offset from advancing. `reason` is 'offline',
    * 'replica unavailable', 'reassignment', or 'compaction' (it has not compacted that far).
    */
   readonly heldBy: readonly { readonly nodeId: number; readonly reason: string }[]

@@ -13,8 +13,6 @@ import { TaskScope } from '../io/task-scope.ts'
 import type { World } from '../io/world.ts'
 import type { FilePool } from '../log/files/file-pool.ts'
 import { namedControllers } from '../machines/cluster/controllers.ts'
-import { checkOthersSuffice } from '../machines/cluster/drains.ts'
-import { isEnabled } from '../machines/cluster/features.ts'
 import type { ClusterState } from '../machines/cluster/state.ts'
 import type { DialOutcome } from '../peers/dial-outcome.ts'
 import type { PeerNetwork } from '../peers/peer-network.ts'
@@ -149,7 +147,7 @@ export class ClusterMembership {
       world, settings, dataDirectory, features, clusterLog, commands, admission, peers, onEvent, onRetired,
     })
     const finalization = new Finalization({
-      clock, settings, image, features, peers, calls, commands, registration, onEvent,
+      settings, image, features, peers, calls, commands, registration,
     })
     this.#raise = new Raise({
       world, dataDirectory, image, features, finalization, reconnect: () => this.brokersChanged(), onEvent,
@@ -183,10 +181,7 @@ export class ClusterMembership {
       nodeId, clock, disk: world.disk, loopBudget, settings, image, dataDirectory, replicas, partitions, space, schemas,
       traffic, remoteReader, leaders, calls, clusterLog: replica,
       replacementOf: ({ name }) => (hasOnlyCopyOfHolds(image, name) ? lostHoldsBatch() : undefined),
-      controller: {
-        execute: (command) => commands.execute(command),
-        finalizeLevel: (isNeeded) => finalization.finalizeForReplicas(isNeeded),
-      },
+      controller: commands,
       catchUp: () => commands.catchUp(),
       listener: this.#broadcast,
       isAlive: (id) => peers.isAlive(id),
@@ -340,17 +335,8 @@ export class ClusterMembership {
     }
   }
 
-  /** See Controller.drainBroker. Like a reassignment, a drain finalizes the feature level that it needs. */
+  /** See Controller.drainBroker. */
   async drainBroker(id: number, isDraining: boolean): Promise<void> {
-    const { image } = this.#options
-    if (!isEnabled(image, 'balancer')) {
-      // Below that level no broker is draining, and the controller may not know the command.
-      if (!image.brokers.has(id))
-        throw new Refused('BROKER_ID_NOT_REGISTERED', `broker ${id} is not registered`)
-      if (!isDraining) return
-      checkOthersSuffice(image, id)
-      await this.finalization.finalizeForReplicas()
-    }
     await this.commands.execute({ type: 'drainBroker', id, isDraining })
   }
 

@@ -4,7 +4,6 @@
  */
 import { Refused } from '../base/errors.ts'
 import { isTiered } from '../config/tiered-configs.ts'
-import { checkEnabled } from '../machines/cluster/features.ts'
 import { restoreSourceConfig } from '../protocol/apis/restore-partitions.ts'
 import { peerCalls } from '../protocol/peer/call-kinds.ts'
 import type { PartitionName } from '../remote/manifest-copy.ts'
@@ -30,7 +29,6 @@ export async function discardHistories(
   validateOnly = false,
 ): Promise<void> {
   const { clusterId, image, controller } = broker
-  checkEnabled(image, 'discardedHistories', 'discarding a history')
   if (histories.length > historiesMax)
     throw new Refused('INVALID_REQUEST', `a request discards at most ${historiesMax} histories`)
   await controller.catchUp()

@@ -66,7 +66,6 @@ export class ImageEffects implements ImageListener {
 
   levelChanged(): void {
     void this.#options.features.levelChanged()
-    this.#options.reconciler.levelChanged()
     this.#options.membership.balancer.wake()
   }
 

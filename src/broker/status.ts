@@ -52,7 +52,7 @@ export interface PartitionReport {
   readonly logStart: number
   readonly highWatermark: number
   readonly bytes: number
-  /** The size in the object store. Absent below feature level 4. */
+  /** The size in the object store. Absent in the reports for lags. */
   readonly remoteBytes?: number
 }
 

@@ -74,8 +74,7 @@ export function tieredCluster(options: TieringOptions): TieredCluster {
   const { image, partitions, commands, isController, nodeId, isAlive } = options
   return {
     clusterId: image.clusterId,
-    partitions: () =>
-      isEnabled(image, 'tieredStorage') ? [...partitions.all()].filter((one) => !one.isBeingRestored) : [],
+    partitions: () => [...partitions.all()].filter((one) => !one.isBeingRestored),
     snapshots: options.snapshots,
     catchUp: () => commands.catchUp(),
     hasTopic: (topicId) => image.topics.byId(topicId) !== undefined,

@@ -6,7 +6,6 @@ import { Faulted, Refused } from '../base/errors.ts'
 import { isTiered } from '../config/tiered-configs.ts'
 import { StoreFaulted } from '../io/object-store.ts'
 import { uploadedEnd } from '../log/state/manifest.ts'
-import { UnsupportedCall } from '../peers/unsupported-call.ts'
 import { peerCalls } from '../protocol/peer/call-kinds.ts'
 import { longestHistory } from '../protocol/remote-history.ts'
 import { buildEndTransactionMarker } from '../records/end-transaction-marker.ts'
@@ -132,7 +131,7 @@ export function restoringCluster(
         return (await calls.callLeader({ topicId, index }, peerCalls.currentHistory, { topicId, index })).id
       } catch (error) {
         // A restore waits for the leader, but one partition without a leader must not fail the whole list.
-        if (error instanceof UnsupportedCall || (error instanceof Refused && purpose === 'list')) return null
+        if (error instanceof Refused && purpose === 'list') return null
         throw error
       }
     },

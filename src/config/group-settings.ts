@@ -86,23 +86,23 @@ const jobQueueRows = {
   'lograft.share.backoff.ms': int(
     0,
     'How long a record waits after its first failed delivery, in ms. With 0, it is available again at once.',
-    { min: 0, since: 5 },
+    { min: 0 },
   ),
   'lograft.share.backoff.type': text(
     'exponential',
     'With exponential, the wait doubles after each further failed delivery. With fixed, it stays the same.',
-    { oneOf: ['exponential', 'fixed'], since: 5 },
+    { oneOf: ['exponential', 'fixed'] },
   ),
   'lograft.share.backoff.max.ms': int(
     3_600_000,
     'The wait at which an exponential backoff stops growing, in ms. It never shortens the first wait.',
-    { min: 0, since: 5 },
+    { min: 0 },
   ),
   'lograft.share.backoff.jitter': row(
     'double',
     0,
     'Each wait is shortened by a random fraction of at most this, from 0 to 1.',
-    { min: 0, max: 1, since: 5 },
+    { min: 0, max: 1 },
   ),
   [deadLetterTopicConfig]: text(
     '',
@@ -112,13 +112,11 @@ const jobQueueRows = {
         pattern: /^(?!__|\.\.?$)[\w.-]{0,249}$/,
         description: "a topic name that does not start with '__'",
       },
-      since: 5,
     },
   ),
   [copyRecordConfig]: boolean(
     true,
     "Whether a dead letter has the key, value and headers of the failed record. With false, which is Kafka's default, it only names the record, and cannot be replayed once that has expired.",
-    { since: 5 },
   ),
 } as const
 

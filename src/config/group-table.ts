@@ -108,11 +108,11 @@ export const groupTable = {
   'errors.deadletterqueue.topic.name.prefix': text(
     'dlq.',
     "What the name of a share group's dead-letter topic must start with. If empty, every name is allowed.",
-    { scope: 'dynamic', since: 4 },
+    { scope: 'dynamic' },
   ),
   'errors.deadletterqueue.auto.create.topics.enable': boolean(
     false,
     'Whether brokers create a missing dead-letter topic of a share group, with the defaults of a new topic.',
-    { scope: 'dynamic', since: 4 },
+    { scope: 'dynamic' },
   ),
 } as const

@@ -1,50 +1,5 @@
 /**
- * Settings of earlier releases that have become constants. A configuration that still names one is accepted,
- * whatever the value, so that an upgrade does not stop a broker; the value has no effect, and the broker
- * reports that once (`Settings.takeRetired`). A setting that leaves table.ts adds its name here.
+ * Settings that the manual of the last release shows, and that no longer have an effect. They are accepted with any
+ * value, so that an upgrade does not stop a broker, which reports them once (`Settings.takeIgnored`).
  */
-export const retiredSettings: ReadonlySet<string> = new Set([
-  'lograft.append.bytes.max',
-  'lograft.append.inflight.bytes.max',
-  'lograft.appends.in.flight.max',
-  'lograft.batch.expanded.bytes.max',
-  'lograft.buffers.size.min',
-  'lograft.commands.pending.max',
-  'lograft.connection.outbound.bytes.max',
-  'lograft.connection.requests.max',
-  'lograft.connection.turn.bytes.max',
-  'lograft.connection.turn.requests.max',
-  'lograft.controller.timeout.ms',
-  'lograft.fetches.parked.max',
-  'lograft.fetches.woken.max',
-  'lograft.frame.timeout.ms',
-  'lograft.image.bytes.max',
-  'lograft.image.changes.max',
-  'lograft.leaders.wait.ms',
-  'lograft.loop.window.ms',
-  'lograft.metadata.wait.ms',
-  'lograft.page.cache.bytes.max',
-  'lograft.peer.backoff.max.ms',
-  'lograft.peer.backoff.ms',
-  'lograft.peer.calls.max',
-  'lograft.peer.connect.timeout.ms',
-  'lograft.peer.connections.max',
-  'lograft.peer.control.queue.bytes.max',
-  'lograft.peer.data.queue.bytes.max',
-  'lograft.peer.frame.bytes.max',
-  'lograft.peer.idle.timeout.ms',
-  'lograft.producers.max',
-  'lograft.read.ahead.bytes.max',
-  'lograft.slow.leader.window.ms',
-  'lograft.slow.leader.windows',
-  'lograft.syncs.in.flight.max',
-  'lograft.tail.batch.bytes.min',
-  'lograft.tick.ms',
-  'lograft.turn.bytes.max',
-  'lograft.turn.ms.max',
-  'lograft.uncommitted.bytes.max',
-  'lograft.write.leave.bytes.min',
-  'lograft.write.shadow.max.ms',
-  'lograft.write.shadow.ms',
-  'lograft.write.slow.ms',
-])
+export const retiredSettings: ReadonlySet<string> = new Set(['lograft.upgrade.auto.finalize'])

@@ -6,7 +6,7 @@ export type SettingType = 'boolean' | 'int' | 'long' | 'double' | 'string' | 'li
  * that it cannot parse, and ignores an unknown one, so a cluster that may still run such a broker stores neither.
  */
 export interface ConfigLevels {
-  /** The level of the first release that can change the config at run time. Only the oldest configs have none. */
+  /** The level of the first release that can change the config at run time. Those of the base level have none. */
   readonly since?: number
   /** The levels of the values that later releases have added. */
   readonly valuesSince?: { readonly [value: string]: number }

@@ -132,7 +132,7 @@ export class Settings {
     const scoped = parseScopedName(name)
     const setting =
       (alias ?? scoped)?.setting ?? (isSettingName(name) ? name : topicSettingDefaults.get(name))
-    if (setting === undefined || isIgnoredValue(name, text)) {
+    if (setting === undefined) {
       this.#ignore(name, text, source)
       return
     }
@@ -313,9 +313,4 @@ export function mostSimilar(name: string, names: Iterable<string>): string | nul
     }
   }
   return best
-}
-
-/** Whether a value is invalid, but earlier releases ignored its setting. It must not keep a broker from starting. */
-function isIgnoredValue(name: string, text: string): boolean {
-  return name === 'errors.deadletterqueue.auto.create.topics.enable' && !/^(true|false)$/i.test(text.trim())
 }

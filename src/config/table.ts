@@ -374,8 +374,8 @@ export const table = {
   ),
   'lograft.http.request.log': boolean(
     false,
-    'Whether HTTP requests other than health probes are logged, as the event http.request at level info. Headers, query strings and bodies are never logged. A dynamic value needs feature level 8.',
-    { scope: 'dynamic', since: 8 },
+    'Whether HTTP requests other than health probes are logged, as the event http.request at level info. Headers, query strings and bodies are never logged.',
+    { scope: 'dynamic' },
   ),
   'lograft.http.tls': text(
     'auto',
@@ -401,8 +401,8 @@ export const table = {
   ),
   'lograft.broker.degraded': text(
     'auto',
-    "When the broker is degraded, and so leads only what no other broker can: `auto` while its disk, CPU or link is far worse than its peers', `always`, or `never`. A dynamic value needs feature level 8.",
-    { scope: 'dynamic', since: 8, oneOf: ['auto', 'always', 'never'] },
+    "When the broker is degraded, and so leads only what no other broker can: `auto` while its disk, CPU or link is far worse than its peers', `always`, or `never`.",
+    { scope: 'dynamic', oneOf: ['auto', 'always', 'never'] },
   ),
   'broker.session.timeout.ms': int(
     9000,
@@ -430,36 +430,32 @@ export const table = {
   'lograft.balancer.enable': boolean(
     false,
     'Whether the controller moves replicas and leaders by itself: off absent brokers and full disks, and onto new brokers. Drains and the growth of topics to three replicas are carried out either way.',
-    { scope: 'dynamic', since: 4 },
+    { scope: 'dynamic' },
   ),
   'lograft.balancer.absence.ms': long(
     900_000,
     "How long a broker must be unreachable before the balancer replaces its replicas, in ms. Set it above the longest planned outage. The balancer also waits this long after an operator's reassignment.",
-    { min: 100, scope: 'dynamic', since: 4 },
+    { min: 100, scope: 'dynamic' },
   ),
   'lograft.balancer.disk.percent': int(
     80,
     'How full a disk may be before the balancer moves replicas off it; 100 turns that off. It relieves and fills disks to 5 points below this value.',
-    { min: 10, max: 100, scope: 'dynamic', since: 4 },
+    { min: 10, max: 100, scope: 'dynamic' },
   ),
   'lograft.balancer.moves.max': int(
     4,
     'How many partitions the balancer copies at the same time, in the whole cluster. Raise it in a large cluster.',
-    { min: 1, max: 1000, scope: 'dynamic', since: 4 },
+    { min: 1, max: 1000, scope: 'dynamic' },
   ),
   'lograft.balancer.bytes.per.second': long(
     52_428_800,
     "What each broker may send and receive per second for the balancer's moves, for drains and for the growth of topics. A move finishes only if this exceeds what producers write to the partition.",
-    { min: 1000, scope: 'dynamic', since: 4 },
+    { min: 1000, scope: 'dynamic' },
   ),
   'lograft.reassignments.max': int(
     16,
     'How many of the partitions that a broker leads may be reassigned at the same time. Lower it when reassignments slow clients down.',
     { min: 1 },
-  ),
-  'lograft.upgrade.auto.finalize': boolean(
-    true,
-    'Whether the first reassignment or repair after an upgrade finalizes the feature level that it needs. Set it to false to keep the rollback; both then wait for `lograft cluster upgrade`.',
   ),
   'controlled.shutdown.timeout.ms': int(
     8000,

@@ -51,7 +51,6 @@ export const topicTable = {
           'snapshot,delete': forSnapshots,
           'delete,snapshot': forSnapshots,
         },
-        valuesSince: { 'snapshot,delete': 9, 'delete,snapshot': 9 },
         migrate: 'always',
       },
     ),
@@ -110,7 +109,7 @@ export const topicTable = {
     int(
       recordBytesUnlimited,
       'The largest record that is accepted in a compressed batch, after decompression, in bytes. In any case, a whole batch may decompress to 64 MiB at most, or to `max.message.bytes` if that is larger.',
-      { min: 1, max: recordBytesUnlimited, since: 4, migrate: 'limit' },
+      { min: 1, max: recordBytesUnlimited, migrate: 'limit' },
     ),
   ),
   'log.message.timestamp.type': topic(
@@ -167,7 +166,6 @@ export const topicTable = {
       true,
       'Whether records are deleted soon after they exceed a limit. Unless they are set, segment.ms and segment.bytes then follow ' +
         'from the retention, and nothing waits for log.retention.check.interval.ms. It defaults to false for topics that were created below feature level 6.',
-      { since: 6 },
     ),
   ),
   'log.cleaner.delete.retention.ms': topic(
@@ -218,7 +216,7 @@ export const topicTable = {
       false,
       'Whether the topic is the queue of the share group with the same name. Retention then keeps the records that this group has not finished, ' +
         'and a partition refuses producers once it holds retention.bytes from the oldest of them on. `lograft queue create` sets it.',
-      { refusedByBroker: { true: 'is for single topics' }, since: 6 },
+      { refusedByBroker: { true: 'is for single topics' } },
     ),
   ),
   'lograft.initial.partitions': topicOnly(
@@ -227,7 +225,7 @@ export const topicTable = {
       0,
       'The number of partitions before any were added; 0 if unknown. The controller records it for cleanup.policy=snapshot, so that a table can ' +
         "tell its earlier keys from stray records. It is read-only for Kafka's clients, which get it only if they ask for it by name.",
-      { min: 0, since: 8, migrate: 'limit' },
+      { min: 0, migrate: 'limit' },
     ),
   ),
   'lograft.snapshot.keep': topicOnly(
@@ -240,7 +238,7 @@ export const topicTable = {
       0,
       'With cleanup.policy=snapshot: the minimum time, in ms, for which the records that a snapshot covers and the snapshots that it replaces ' +
         'are kept. Meanwhile `lograft snapshot discard` can undo it.',
-      { min: 0, since: 7 },
+      { min: 0 },
     ),
   ),
   'lograft.snapshot.rollback.ms': topicOnly(
@@ -249,7 +247,7 @@ export const topicTable = {
       604_800_000,
       'With cleanup.policy=snapshot: for how long, in ms, an unused version keeps its snapshots and holds the log while another version of ' +
         'the same name is in use. Meanwhile its code can be deployed again.',
-      { min: 60_000, since: 8 },
+      { min: 60_000 },
     ),
   ),
   'lograft.snapshot.pin.groups': topicOnly(
@@ -292,7 +290,6 @@ export const topicTable = {
       'Whether closed segments are uploaded to the object store. retention.ms and retention.bytes then cover both tiers. Compacted and internal topics cannot be tiered.',
       {
         refusedByBroker: { true: 'is for single topics; a broker has remote.log.storage.system.enable' },
-        valuesSince: { true: 4 },
         migrate: 'tiered',
       },
     ),
@@ -336,7 +333,6 @@ export const topicTable = {
       'Set by `lograft topic restore` until it is complete: the cluster id and topic id of the source. Meanwhile the topic serves no client.',
       {
         format: { pattern: /^([\w-]{1,64}\/[0-9a-f-]{36})?$/, description: 'CLUSTER-ID/TOPIC-ID' },
-        since: 4,
         migrate: 'never',
       },
     ),
@@ -362,18 +358,14 @@ export const topicTable = {
   ),
   'log.remote.copy.lag.bytes': topic(
     'remote.copy.lag.bytes',
-    long(-1, copyLag, { min: -1, since: 4, migrate: 'tiered' }),
+    long(-1, copyLag, { min: -1, migrate: 'tiered' }),
   ),
-  'log.remote.copy.lag.ms': topic(
-    'remote.copy.lag.ms',
-    long(0, copyLag, { min: -1, since: 4, migrate: 'tiered' }),
-  ),
+  'log.remote.copy.lag.ms': topic('remote.copy.lag.ms', long(0, copyLag, { min: -1, migrate: 'tiered' })),
   'errors.deadletterqueue.group.enable': topicOnly(
     'errors.deadletterqueue.group.enable',
     boolean(
       false,
       'Whether brokers may write the dead letters of share groups to the topic. It must be set on the topic itself.',
-      { since: 4 },
     ),
   ),
   'lograft.dead.letters.keep': topicOnly(
@@ -390,7 +382,6 @@ export const topicTable = {
     boolean(
       false,
       'Whether Kafka creates segments as sparse files of their full size. It has no effect: lograft writes zeros ahead of small batches.',
-      { valuesSince: { true: 4 } },
     ),
   ),
   'log.roll.jitter.ms': topic(

@@ -6,9 +6,6 @@
 import { errorCode } from '../base/error-codes.ts'
 import type { Copies, MigrationRecord } from '../machines/cluster/copies.ts'
 import { onCluster, type Permission } from '../protocol/acl.ts'
-import type { ConditionalProduce } from '../protocol/apis/conditional-produce.ts'
-import type { OffsetCommit } from '../protocol/apis/offset-commit.ts'
-import type { Produce } from '../protocol/apis/produce.ts'
 import { mayAppend, migrationOfVersion, standbyRefusal } from '../protocol/migrations.ts'
 import type { AnyApi, RequestOf } from '../protocol/notation.ts'
 import { isSnapshotsTopic, topicOfSnapshots } from '../protocol/snapshot-format.ts'
@@ -36,6 +33,8 @@ const writes: { readonly [api: string]: Write } = {
   TxnOffsetCommit: 'other',
   ShareGroupHeartbeat: 'other',
 }
+
+const unnamedImport = 'an import must name its migration: use `lograft migrate` of this release'
 
 /** Returns the reason to refuse the part of a request that needs this permission, or null. */
 type Rule = (permission: Permission) => string | null
@@ -73,19 +72,19 @@ export function withCopyGuard<A extends AnyApi>(
     const id = migrationOfVersion(context.software.version)
     // Revoking an ACL must never be blocked, and a migration that removes ACLs always sends its id.
     if (id === null && api.name === 'DeleteAcls') return handle(request, context)
-    if (id !== null && !mayMigrate(context))
-      return handleUnder(() => 'a migration needs ClusterAction on the cluster', request, context)
-    if (id === null && write === 'import') migrationFence.unnamedImporters.set(senderOf(context), true)
-    if (id === null && !mayBeUnnamedMigration(write, request, context)) {
+    if (id === null) {
+      if (write === 'import') return handleUnder(() => unnamedImport, request, context)
       const { copy, standby, agreed } = image.copies.counts
       if (copy + standby + agreed === 0) return handle(request, context)
       return handleUnder(clientRule(write, context), request, context)
     }
+    if (!mayMigrate(context))
+      return handleUnder(() => 'a migration needs ClusterAction on the cluster', request, context)
     return migrationFence.admit(() => {
       const { copies } = image
-      const migration = id === null ? undefined : copies.migrations.get(id)
+      const migration = copies.migrations.get(id)
       const rule =
-        migration === undefined ? unnamedRule(write, copies) : migrationRule(write, copies, migration)
+        migration === undefined ? unreportedRule(write, copies) : migrationRule(write, copies, migration)
       return handleUnder(rule, request, context)
     })
   }
@@ -98,8 +97,6 @@ function topicOf({ resourceType, resourceName }: Permission): string | null {
 
 const mayMigrate = ({ permissions }: RequestContext): boolean =>
   permissions?.has(onCluster('ClusterAction')) !== false
-
-const senderOf = ({ principal, clientHost }: RequestContext): string => `${clientHost} ${principal}`
 
 function clientRule(write: Write, { broker }: RequestContext): Rule {
   return (permission) => {
@@ -134,33 +131,9 @@ function migrationRule(write: Write, copies: Copies, migration: MigrationRecord)
   }
 }
 
-/**
- * A migration of release 0.7 does not name itself. It begins with an import at every broker, and then looks like any command
- * of that release. A restart makes a broker forget that import, so a promotion fences everyone who could have sent it.
- */
-function mayBeUnnamedMigration(write: Write, request: unknown, context: RequestContext): boolean {
-  if (write === 'import') return true
-  const { clientId, software, broker } = context
-  if (clientId !== 'lograft-cli' || !software.version.startsWith('0.7.')) return false
-  const { states, counts } = broker.image.copies
-  if (write === 'other' || states.size === 0) return false
-  const hasImported = broker.migrationFence.unnamedImporters.has(senderOf(context))
-  if (!hasImported && (counts.promoted === 0 || !mayMigrate(context))) return false
-  const { memberId = '', topicData = [], topicId = '' } = request as WriteFields
-  if (write !== 'produce') return memberId === ''
-  // A migration produces nothing but snapshots.
-  return [...topicData, { name: '', topicId }].some((topic) =>
-    isSnapshotsTopic(broker.image.topics.byId(topic.topicId)?.name ?? topic.name),
-  )
-}
-
-type WriteFields = Partial<
-  RequestOf<typeof OffsetCommit> & RequestOf<typeof Produce> & RequestOf<typeof ConditionalProduce>
->
-
-function unnamedRule(write: Write, { states, counts }: Copies): Rule {
-  const ended =
-    'a migration has ended here, and this request may come from it: use the command of lograft 0.8 or later'
+/** The rule for a migration that has not reported to this cluster yet. */
+function unreportedRule(write: Write, { states, counts }: Copies): Rule {
+  const ended = 'a migration has ended here, and this request may come from it'
   return (permission) => {
     const topic = topicOf(permission)
     if (topic === null)

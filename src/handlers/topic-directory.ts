@@ -2,7 +2,6 @@
 import type { Broker } from '../broker/broker.ts'
 import { topicRules } from '../broker/partitions/component-settings.ts'
 import { topicSettings } from '../config/topic-settings.ts'
-import { isEnabled } from '../machines/cluster/features.ts'
 import { Produce } from '../protocol/apis/produce.ts'
 import type { ProduceRules } from '../records/produce-rules.ts'
 import { leaderOf, type PartitionLeadership } from './partition-state.ts'
@@ -30,11 +29,7 @@ export class BrokerTopics {
     return {
       partition: topic.name,
       topic: topicRules(topicSettings(settings, topic.configs)),
-      request: {
-        version: Produce.max,
-        nowMs: world.clock.now(),
-        allowsDelays: isEnabled(image, 'jobQueues'),
-      },
+      request: { version: Produce.max, nowMs: world.clock.now() },
     }
   }
 }

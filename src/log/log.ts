@@ -412,11 +412,6 @@ export type ControlEntry =
       outgoing: readonly number[]
       /** The revision of the controller's placement that chose these voters. Always 0 in the metadata log. */
       revision: number
-      /**
-       * The disk ids of the voters, then of the outgoing ones; '' if unknown. Only the release of feature level 3 reads
-       * them, so they are kept and passed on for a rollback.
-       */
-      disks?: readonly string[]
     }
   | { kind: 'logStart'; offset: number }
   | ManifestControlEntry

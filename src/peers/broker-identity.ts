@@ -28,7 +28,7 @@ export const isVersionRefusal = (error: unknown): boolean =>
 
 export interface BrokerIdentity {
   readonly nodeId: number
-  /** Differs for each run of the broker (peer-runs.ts). Empty or absent for an earlier release. */
+  /** Differs for each run of the broker (peer-runs.ts). */
   readonly runId?: string
   readonly clusterId: string
   readonly diskId: string

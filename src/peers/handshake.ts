@@ -29,8 +29,6 @@ export interface HandshakeResult {
   readonly frameBytesMax: number
   /** Where the other broker accepts connections; null when it did not tell. */
   readonly address: PeerAddress | null
-  /** Whether the accepting broker supports forwarded connections. */
-  readonly acceptsForwarded: boolean
 }
 
 /** Who has opened a connection, by its own account. */
@@ -109,7 +107,7 @@ export class Dialer {
   #welcomed(reader: Reader): HandshakeResult {
     const welcome = wire.welcome.decode(reader, 0)
     reader.expectEnd('welcome')
-    const { nodeId, version, frameBytesMax, acceptsForwarded } = welcome
+    const { nodeId, version, frameBytesMax } = welcome
     if (nodeId !== this.#to && this.#to !== wire.anyNode) {
       throw new HandshakeRefused(
         'address',
@@ -119,7 +117,7 @@ export class Dialer {
     if (version < peerVersions[0] || version > peerVersions[1]) throw wrongVersion(version, version)
     const identity = identityOf(welcome)
     this.#local.check(identity, this.#kind)
-    return { identity, kind: this.#kind, version, frameBytesMax, address: null, acceptsForwarded }
+    return { identity, kind: this.#kind, version, frameBytesMax, address: null }
   }
 }
 
@@ -192,7 +190,7 @@ export class Acceptor {
     )
     const frame = endFrame(writer)
     const welcome = headOf(frame)
-    const result = { identity: peer, kind, version, frameBytesMax, address, acceptsForwarded: true }
+    const result = { identity: peer, kind, version, frameBytesMax, address }
     this.#greeted = { result, hello: helloHead, welcome }
     return {
       send: [

@@ -7,7 +7,7 @@ import { brokerHeartbeat } from '../protocol/peer/broker-heartbeat.ts'
 import { peerCalls } from '../protocol/peer/call-kinds.ts'
 import * as wire from '../protocol/peer/calls.ts'
 import { envelope } from '../protocol/peer/envelope.ts'
-import { frameKinds, quietConnectionsLevel } from '../protocol/peer/frame.ts'
+import { frameKinds } from '../protocol/peer/frame.ts'
 import type { BrokerHeartbeat, PeerMessage } from '../replica/outbox.ts'
 import { HandshakeRefused } from './broker-identity.ts'
 import { Channel, type ChannelOwner } from './channel.ts'
@@ -94,8 +94,8 @@ export class InboundConnection implements ChannelOwner {
       }
       return
     }
-    const { kind, identity } = this.#result
-    const mayBeQuiet = (kind === 'control' || kind === 'data') && identity.maxLevel >= quietConnectionsLevel
+    const { kind } = this.#result
+    const mayBeQuiet = kind === 'control' || kind === 'data'
     const timeoutMs = idleTimeoutMs + (mayBeQuiet ? quietMs : 0)
     if (nowMs - Math.max(this.#sinceMs, this.#channel.heardMs) > timeoutMs)
       this.destroy(`nothing was received for ${timeoutMs} ms`)

@@ -78,7 +78,7 @@ export class LocalPeer {
     const own = this.identity
     // Check the run before the disk: a copy whose disk is refused would wait to replace the original.
     const isMember = clusterId !== '' && clusterId === own.clusterId && recoveryId === own.recoveryId
-    if (isMember && runId !== '' && kind !== 'admission') {
+    if (isMember && kind !== 'admission') {
       const standing = this.#options.judgeRun(nodeId, runId, address)
       if (standing !== 'accepted')
         throw new HandshakeRefused(
@@ -87,7 +87,7 @@ export class LocalPeer {
         )
     }
     this.check(peer, kind)
-    if (runId !== '' && kind !== 'admission') this.callerRuns.set(nodeId, runId)
+    if (kind !== 'admission') this.callerRuns.set(nodeId, runId)
   }
 
   /** @throws HandshakeRefused when a broker with this identity may not connect */

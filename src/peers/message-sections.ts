@@ -6,10 +6,8 @@
 import { Malformed, Reader, sizeOf } from '../base/bytes.ts'
 import { brokerOf, incarnationMax, incarnationOf, memberOf } from '../base/member.ts'
 import { noItems } from '../base/short-list.ts'
-import { putUuid } from '../base/uuid.ts'
 import type { Writer } from '../base/writer.ts'
 import type { ControlEntry, PlacedControlEntry } from '../log/log.ts'
-import { needsLevel4 } from '../log/state/control-log-format.ts'
 import {
   decodeManifestControlEntry,
   decodeManifestState,
@@ -20,7 +18,6 @@ import * as wire from '../protocol/peer/messages.ts'
 import type { Membership } from '../raft/membership.ts'
 import type { AppendRequest, InstallRequest, Message } from '../raft/message.ts'
 import type { LogEntries } from '../replica/log-entries.ts'
-import type { PeerMessage } from '../replica/outbox.ts'
 
 export type QuorumMessage = Message<LogEntries>
 type MessageOf<T extends QuorumMessage['type']> = Extract<QuorumMessage, { type: T }>
@@ -76,6 +73,7 @@ function section<M, In, Out>(
   }
 }
 
+const noManifest = Buffer.alloc(0)
 const kinds = wire.sectionKinds
 
 /**
@@ -122,8 +120,9 @@ export const sections: { readonly [T in QuorumMessage['type']]: Section<SharingK
     kinds.installRequest,
     wire.installRequests,
     (requests) =>
-      requests.map(({ membership, ...fields }) => ({
+      requests.map(({ membership, manifest = noManifest, ...fields }) => ({
         ...fields,
+        manifest,
         membership: { position: membership.position, ...membershipFields(membership) },
       })),
     ({ membership, manifest, chunk, ...fields }): InstallRequest => ({
@@ -197,7 +196,13 @@ type ControlEntryIn = AppendIn['controlEntries'][number]
 type ControlEntryOut = AppendOut['controlEntries'][number]
 
 function controlEntryFields({ controlEntry, position, offset, epoch }: PlacedControlEntry): ControlEntryIn {
-  const place = { position, offset, epoch, kind: wire.controlEntryKinds[controlEntry.kind] }
+  const place = {
+    position,
+    offset,
+    epoch,
+    kind: wire.controlEntryKinds[controlEntry.kind],
+    manifest: noManifest,
+  }
   switch (controlEntry.kind) {
     case 'epochStart':
       return { ...place, leaderId: controlEntry.leaderId }
@@ -241,25 +246,21 @@ function checkManifest(manifest: Buffer): Buffer {
 /** The most voters in a membership. The log stores their number in 16 bits. */
 const votersMax = 0xffff
 
-type MembershipFields = Pick<ControlEntryOut, 'voters' | 'outgoing' | 'disks' | 'incarnations' | 'revision'>
+type MembershipFields = Pick<ControlEntryOut, 'voters' | 'outgoing' | 'incarnations' | 'revision'>
 
-function membershipFields({ voters, outgoing, revision, disks = [] }: Membership): MembershipFields {
+function membershipFields({ voters, outgoing, revision }: Membership): MembershipFields {
   const incarnations = [...voters, ...outgoing].map(incarnationOf)
   return {
     voters: voters.map(brokerOf),
     outgoing: outgoing.map(brokerOf),
-    disks: [...disks],
     incarnations: incarnations.some((one) => one > 0) ? incarnations : [],
     revision,
   }
 }
 
 /** @throws Malformed */
-function membershipOf({ voters, outgoing, disks, incarnations, revision }: MembershipFields): Membership {
-  if (Math.max(voters.length, outgoing.length, disks.length) > votersMax)
-    throw new Malformed('too many voters')
-  if (disks.some((disk) => disk !== '' && !putUuid(Buffer.alloc(16), 0, disk)))
-    throw new Malformed('a disk id that is not a uuid')
+function membershipOf({ voters, outgoing, incarnations, revision }: MembershipFields): Membership {
+  if (Math.max(voters.length, outgoing.length) > votersMax) throw new Malformed('too many voters')
   const members = [...voters, ...outgoing].map((id, at) =>
     memberOf(id, checkIncarnation(incarnations[at] ?? 0)),
   )
@@ -267,7 +268,6 @@ function membershipOf({ voters, outgoing, disks, incarnations, revision }: Membe
     voters: members.slice(0, voters.length),
     outgoing: members.slice(voters.length),
     revision,
-    ...(disks.length > 0 && { disks }),
   }
 }
 
@@ -275,15 +275,4 @@ function membershipOf({ voters, outgoing, disks, incarnations, revision }: Membe
 export function checkIncarnation(incarnation: number): number {
   if (incarnation < 0 || incarnation > incarnationMax) throw new Malformed(`an incarnation of ${incarnation}`)
   return incarnation
-}
-
-/** Whether a message has a manifest, a revision or an incarnation, which need version 3 of the protocol. */
-export function needsVersion3({ fromIncarnation, toIncarnation, message }: PeerMessage): boolean {
-  if (fromIncarnation > 0 || toIncarnation > 0) return true
-  if (message.type === 'installRequest')
-    return message.manifest !== undefined || needsLevel4({ kind: 'voters', ...message.membership })
-  return (
-    message.type === 'appendRequest' &&
-    message.entries?.controlEntries.some(({ controlEntry }) => needsLevel4(controlEntry)) === true
-  )
 }

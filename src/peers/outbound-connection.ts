@@ -20,7 +20,7 @@ import { beginFrame, emptyFrame, endFrame, headBytesMax, type ReceivedFrame } fr
 import { Dialer, type HandshakeResult, refusalFrame } from './handshake.ts'
 import type { LocalPeer } from './local-peer.ts'
 import { MessageEncoder } from './message-codec.ts'
-import { bulkBytes, needsVersion3 } from './message-sections.ts'
+import { bulkBytes } from './message-sections.ts'
 import type { Incumbent } from './peer-runs.ts'
 import { PendingCalls } from './pending-calls.ts'
 import type { PeerSettings } from './settings.ts'
@@ -134,9 +134,7 @@ export class OutboundConnection implements ChannelOwner {
     const open = this.#open
     if (channel === null || open === null) return messages.length
     this.probe()
-    // Omit what protocol version 2 cannot encode. A broker that missed the finalization of level 4 may still use it.
-    const readable = open.result.version < 3 ? messages.filter((one) => !needsVersion3(one)) : messages
-    const accepted = this.#withoutTooLarge(readable, open.result.frameBytesMax)
+    const accepted = this.#withoutTooLarge(messages, open.result.frameBytesMax)
     let at = 0
     while (at < accepted.length && channel.hasCapacity) {
       const { frame, next } = open.encoder.frame(accepted, at)

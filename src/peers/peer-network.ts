@@ -137,7 +137,6 @@ export class PeerNetwork implements Outbox, Forwarding, PeerConnectionsOwner, Pe
     this.#watch = new PeerWatch({
       network: this,
       connections: this.#connections,
-      levels,
       neighbors: options.neighbors,
       hasController: options.hasController,
     })
@@ -250,7 +249,7 @@ export class PeerNetwork implements Outbox, Forwarding, PeerConnectionsOwner, Pe
     const { world, settings } = this.#options
     const connections = this.#connections.get(peer)
     const reached = connections?.reached
-    if (connections === undefined || reached?.handshake.acceptsForwarded !== true)
+    if (connections === undefined || reached == null)
       throw new Faulted('net', `node ${peer} is not connected`)
     const timeoutMs = settings.connectTimeoutMs
     const connection = connections.forwarded.track(await world.net.connect({ ...reached.address, timeoutMs }))

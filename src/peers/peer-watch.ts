@@ -13,9 +13,7 @@
  */
 import { Refused } from '../base/errors.ts'
 import { peerCalls } from '../protocol/peer/call-kinds.ts'
-import { quietConnectionsLevel } from '../protocol/peer/frame.ts'
 import type { PeerRequestHandler } from './inbound-connection.ts'
-import type { LocalLevels } from './local-peer.ts'
 import type { PeerConnections } from './peer-connections.ts'
 
 export interface PeerWatchOptions {
@@ -24,7 +22,6 @@ export interface PeerWatchOptions {
     call(to: number, kind: number, payload: Buffer, timeoutMs: number): Promise<Buffer>
   }
   readonly connections: ReadonlyMap<number, PeerConnections>
-  readonly levels: Pick<LocalLevels, 'level'>
   readonly neighbors: () => ReadonlySet<number>
   readonly hasController: () => boolean
 }
@@ -46,11 +43,7 @@ export class PeerWatch {
 
   /** To be called before the connections send their pings. */
   check(): void {
-    const { connections, levels, neighbors, hasController } = this.#options
-    if (levels.level < quietConnectionsLevel) {
-      for (const peer of connections.values()) peer.probe()
-      return
-    }
+    const { connections, neighbors, hasController } = this.#options
     const watched = [...(hasController() ? neighbors() : connections.keys())]
     for (const id of watched) connections.get(id)?.probe()
     const known = new Set(this.#suspects)

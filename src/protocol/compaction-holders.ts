@@ -1,8 +1,6 @@
 /** Why a broker keeps other replicas from removing tombstones and transaction markers. */
 const explanations = {
   offline: 'is offline',
-  /** Reported by brokers of earlier releases only. */
-  upgrade: 'runs an older release',
   'replica unavailable': 'has not opened its replica',
   reassignment: 'is applying a reassignment',
   compaction: 'has not compacted that far',

@@ -19,11 +19,6 @@ export interface Membership {
   readonly outgoing: readonly number[]
   /** The revision of the controller's placement that chose these voters; 0 before the first. Opaque to the core. */
   readonly revision: number
-  /**
-   * The ids of the voters' disks. Only an older release (feature level 3) uses these ids. They are still stored, so
-   * that a cluster can be rolled back to that release.
-   */
-  readonly disks?: readonly string[]
 }
 
 export interface PlacedMembership extends Membership {

@@ -43,8 +43,6 @@ export interface ProduceCircumstances {
   /** The version of the Produce request. */
   readonly version: number
   readonly nowMs: number
-  /** Whether the cluster's feature level has delayed records. */
-  readonly allowsDelays: boolean
   /** Shifts the range of valid timestamps into the past. */
   readonly producerClockLagMs?: number | undefined
 }

@@ -25,13 +25,10 @@ export function delaysFault(records: Buffer, rules: ProduceRules): BatchFault | 
  * so the record's timestamp does not matter.
  */
 function delayError(dueMs: number, { partition, topic, request }: ProduceRules): string | null {
-  const { nowMs, allowsDelays } = request
+  const { nowMs } = request
   const { retentionMs } = topic
   if (looksLikeSeconds(dueMs, nowMs))
     return `${deliverAtHeader} must be milliseconds since 1970, and ${dueMs} looks like seconds`
-  if (dueMs <= nowMs) return null
-  if (!allowsDelays)
-    return 'a delayed record requires feature level 5: upgrade all brokers, then run `lograft cluster upgrade`'
   if (dueMs <= nowMs + waitMsMaxOf(retentionMs)) return null
   return (
     `the record is due at ${new Date(dueMs).toISOString()}, and retention could delete it before a worker gets it: ` +

@@ -40,7 +40,7 @@ export function validateImport(run: Buffer, rules: ProduceRules): Verdict {
  * Validates one batch. Returns a repaired copy, or null if the batch needs no repair. Throws if the batch is invalid
  * and cannot be repaired.
  */
-function validateBatch(bytes: Buffer, { topic, request }: ProduceRules): Buffer | null {
+function validateBatch(bytes: Buffer, { topic }: ProduceRules): Buffer | null {
   if (batch.producerId(bytes, 0) !== -1 || batch.isTransactional(bytes, 0) || batch.isControl(bytes, 0))
     throw new MalformedRecords('it belongs to a producer or a transaction')
   const count = batch.recordCount(bytes, 0)
@@ -53,8 +53,7 @@ function validateBatch(bytes: Buffer, { topic, request }: ProduceRules): Buffer 
   // A malformed batch with offset gaps cannot be repaired: a repair renumbers the records, which changes their offsets.
   if (irregularity !== null && count < offsets) throw new MalformedRecords(irregularity)
   const { delayed } = batch.attributeBits
-  const attributes =
-    (batch.attributes(bytes, 0) & ~delayed) | (hasDelay && request.allowsDelays ? delayed : 0)
+  const attributes = (batch.attributes(bytes, 0) & ~delayed) | (hasDelay ? delayed : 0)
   const hasWrongMax =
     batch.timestampType(bytes, 0) === 'CreateTime' && batch.maxTimestamp(bytes, 0) !== maxTimestamp
   const isIntact = irregularity === null && payload.isPortable

@@ -211,7 +211,7 @@ function validateTrusted(bytes: Buffer, rules: ProduceRules): Verdict {
   const maxTimestamp = batch.maxTimestamp(bytes, 0)
   const detail = timestampError(maxTimestamp, rules) ?? timestampError(batch.baseTimestamp(bytes, 0), rules)
   if (detail !== null) return { code: 'INVALID_TIMESTAMP', detail }
-  repairHeader(bytes, maxTimestamp, rules.request.allowsDelays)
+  repairHeader(bytes, maxTimestamp, true)
   return { records: bytes, schemaIds: null }
 }
 
@@ -232,7 +232,7 @@ function readAndValidate(bytes: Buffer, rules: ProduceRules, workBytesMax: numbe
   }
   const records =
     irregularity === null ? payload.records : normalizeRecords(payload.records, batch.recordCount(bytes, 0))
-  repairHeader(bytes, maxTimestamp, hasDelay && rules.request.allowsDelays)
+  repairHeader(bytes, maxTimestamp, hasDelay)
   const isInRange =
     timestampError(maxTimestamp, rules) === null &&
     (minTimestamp === Infinity || timestampError(minTimestamp, rules) === null)

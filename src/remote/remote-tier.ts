@@ -47,7 +47,7 @@ export interface TieredCluster
     UploadContext,
     'clusterId' | 'catchUp' | 'hasTopic' | 'recordsWaits' | 'snapshots' | 'wasTiered'
   > {
-  /** The open partitions; none while the feature level does not allow tiering. */
+  /** The open partitions. */
   partitions(): Iterable<TieredPartition>
   readonly isController: () => boolean
   /** Whether the cluster's state knows that the partition is or was tiered. */

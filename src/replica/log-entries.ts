@@ -12,10 +12,7 @@ export interface LogEntries {
   readonly controlEntries: readonly PlacedControlEntry[]
   /** Whole batches in order. One buffer may hold several. */
   readonly batches: readonly Buffer[]
-  /**
-   * The times at which the leader appended the batches, from which every replica counts their age. A leader that runs
-   * the first release does not send them.
-   */
+  /** The times at which the leader appended the batches, from which every replica counts their age. */
   readonly appendTimes?: readonly AppendTime[]
 }
 

@@ -36,8 +36,6 @@ import type { Watermark } from './watermark-writer.ts'
 export interface DriverOptions {
   readonly hardStateFile: HardStateFile
   readonly watermarkFile: WatermarkFile
-  /** Returns the id of a broker's disk, which is stored in the log entries that change the voters. */
-  readonly diskOf: ((broker: number) => string) | undefined
   readonly settings: ReplicaSettings
 }
 
@@ -260,9 +258,7 @@ export class RaftDriver {
         break
       case 'voters': {
         const { voters, outgoing, revision } = operation
-        const { diskOf } = this.#options
-        const disks = diskOf && { disks: [...voters, ...outgoing].map(brokerOf).map(diskOf) }
-        this.#appendControlEntry({ kind: 'voters', voters, outgoing, revision, ...disks }, this.#raft.epoch)
+        this.#appendControlEntry({ kind: 'voters', voters, outgoing, revision }, this.#raft.epoch)
       }
     }
   }

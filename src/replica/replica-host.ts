@@ -102,11 +102,6 @@ export interface OpenOptions
    */
   readonly voters: readonly number[]
   /**
-   * Returns the id of a broker's disk. The id is stored in the log entries that change the voters, because brokers of
-   * an older release (feature level 3) expect it there.
-   */
-  readonly diskOf?: ((broker: number) => string) | undefined
-  /**
    * The state of a machine is built from this log, which is trimmed only where an image
    * covers it. Default: false.
    */
@@ -260,7 +255,6 @@ export class ReplicaHost implements MemberHost {
       hardStateFile,
       watermarkFile,
       requiredFiles: options.requiredFiles ?? untracked,
-      diskOf: options.diskOf,
       keepTail: options.keepTail,
       chunkBytes: this.#raftSettings.appendBytesMax,
       hasMachine,

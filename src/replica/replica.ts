@@ -129,7 +129,7 @@ export interface Replica {
   /**
    * Proposes a change of `log.manifest`, which lists the partition's records in the object store. Resolves when the
    * change is committed and applied. The change has no effect if it does not fit the manifest by then, or if another
-   * change was proposed first. Needs feature level 4.
+   * change was proposed first.
    * @throws Refused NOT_LEADER_OR_FOLLOWER, KAFKA_STORAGE_ERROR, REQUEST_TIMED_OUT (leadership lost: the manifest may
    * yet change)
    */

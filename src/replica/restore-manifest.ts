@@ -9,7 +9,7 @@ import type { Replica } from './replica.ts'
 /**
  * Restores an empty partition from `manifest`, which lists the partition's records in the object store. Call it on the
  * leader; it is safe to retry. It first appends empty batches to advance the log to the manifest's end offset. Those
- * batches are deleted when the manifest is installed. Needs feature level 4.
+ * batches are deleted when the manifest is installed.
  * @throws Refused INVALID_REQUEST when the partition has records of its own; NOT_LEADER_OR_FOLLOWER, also while the
  *   leader epoch is being raised; otherwise as `Replica.changeManifest`
  */

@@ -65,7 +65,7 @@ export class Restores {
   reportAhead(peer: number): void {
     const message =
       `replica ${formatMember(peer)} has committed entries that this leader lacks, as after a restore from older ` +
-      'copies, and does not count until it is rebuilt. If its broker runs an earlier release, upgrade it'
+      'copies, and does not count until it is rebuilt'
     this.#context.report('error', 'replica.follower.ahead', message)
   }
 

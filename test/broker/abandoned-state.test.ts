@@ -3,7 +3,6 @@
 import t, { type Test } from 'tap'
 import { type ErrorName, errorCode } from '../../src/base/error-codes.ts'
 import { sumOf } from '../../src/base/sum.ts'
-import { decodeSnapshot } from '../../src/log/state/producer-snapshots.ts'
 import { AlterShareGroupOffsets } from '../../src/protocol/apis/alter-share-group-offsets.ts'
 import { ConsumerGroupHeartbeat } from '../../src/protocol/apis/consumer-group-heartbeat.ts'
 import { DescribeLogDirs } from '../../src/protocol/apis/describe-log-dirs.ts'
@@ -12,7 +11,6 @@ import { OffsetCommit } from '../../src/protocol/apis/offset-commit.ts'
 import { Produce } from '../../src/protocol/apis/produce.ts'
 import { ShareGroupHeartbeat } from '../../src/protocol/apis/share-group-heartbeat.ts'
 import { SyncGroup } from '../../src/protocol/apis/sync-group.ts'
-import { UpdateFeatures } from '../../src/protocol/apis/update-features.ts'
 import { batchAt } from '../log/fixture.ts'
 import { Node } from '../support/node.ts'
 import { commit, floodSettings, floods, untilRefused, width } from './floods.ts'
@@ -186,26 +184,4 @@ t.test('producer states count as size, and leave the disk of an idle partition',
     const unreported = stored() - (results[0]?.topics[0]?.partitions[0]?.partitionSize ?? 0)
     t.ok(unreported >= 0 && unreported < 16_384, `${unreported} bytes are not reported`)
   }
-})
-
-t.test('producer snapshots become partial only once level 7 is finalized', async (t) => {
-  const settings = { 'log.retention.check.interval.ms': 20_000 }
-  const node = await Node.start(t, { settings: { ...settings, featureLevelMax: 6 } })
-  const directory = node.directoryOf(await node.createTopic('events', 1, { 'segment.bytes': '4096' }))
-  const hasPartial = () =>
-    node.mount
-      .list(directory)
-      .filter((name) => name.endsWith('.producers'))
-      .some((name) => decodeSnapshot(node.disk.bytesOf(`${directory}/${name}`))?.isPartial === true)
-  node.settings = settings
-  await node.restart()
-  await produceOnceEach(node, 300)
-  await node.clock.advance(100_000)
-  t.notOk(hasPartial())
-  const featureUpdates = [{ feature: 'lograft.version', maxVersionLevel: 7 }]
-  t.match(await node.inTime(node.ask(UpdateFeatures, { featureUpdates, validateOnly: false })), {
-    errorCode: 0,
-  })
-  await node.clock.advance(40_000)
-  t.ok(hasPartial())
 })

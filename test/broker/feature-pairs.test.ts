@@ -237,7 +237,7 @@ for (const [at, [outerName, outer]] of all.entries()) {
       await scenario.work()
       await inner.end(scenario)
       await outer.end(scenario)
-      // A reassignment waits while an older broker runs, so it may end after both events.
+      // The reassignment may end after both events.
       await scenario.client.admin().awaitReassignments(partitions)
       await scenario.work()
       for (const id of scenario.replicas) await scenario.check(t, id)

@@ -4,8 +4,10 @@
  * and by the bytes that a power loss leaves on the disks. guarantees.test.ts has the table of losses.
  */
 import t from 'tap'
+import { ApiVersions } from '../../src/protocol/apis/api-versions.ts'
 import { ImportRecords } from '../../src/protocol/apis/import-records.ts'
 import { Metadata } from '../../src/protocol/apis/metadata.ts'
+import { versionWithMigration } from '../../src/protocol/migrations.ts'
 import { WireClient } from '../sim/wire-client.ts'
 import { type Machine, port } from '../support/machine.ts'
 import { SimulatedCluster } from '../support/simulated-cluster.ts'
@@ -88,6 +90,10 @@ t.test('an import that waits while a disk is replaced is not acknowledged on too
     const timeoutMs = 30_000
     const client = new WireClient({ net: net.at('client'), clock, host: leader.host, port, timeoutMs })
     const { topicId } = (await client.ask(Metadata, { topics: [{ name: topic }] }))!.topics[0]!
+    await client.ask(ApiVersions, {
+      clientSoftwareName: 'lograft',
+      clientSoftwareVersion: versionWithMigration('1', 'a'),
+    })
     follower.losePower()
     const partitions = [{ index: 0, expectedEnd: 1, endOffset: 2, logStartOffset: 0, records: [] }]
     const response = client.ask(ImportRecords, { timeoutMs, topics: [{ topicId, partitions }] })

@@ -5,7 +5,7 @@ import { levelOfValue } from '../../src/config/row.ts'
 import { newestLevel } from '../../src/machines/cluster/features.ts'
 import { storedRows } from './stored-rows.ts'
 
-/** The configs that were released without a feature level. The list never grows. */
+/** The configs of the base level, which need no mark. */
 const oldest = readFileSync(
   new URL('../../../test/fixtures/configs-without-level.txt', import.meta.url),
   'utf8',
@@ -30,9 +30,9 @@ t.test('no config or value needs a level that this release cannot reach', async 
 })
 
 t.test('a value has the level of its config, unless it was added later', async (t) => {
-  const levels = { since: 4, valuesSince: { zstd: 6 } }
+  const levels = { since: 10, valuesSince: { zstd: 11 } }
   t.strictSame(
     ['gzip', 'zstd', 'constructor'].map((text) => levelOfValue(levels, text)),
-    [4, 6, 4],
+    [10, 11, 10],
   )
 })

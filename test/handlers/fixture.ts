@@ -139,7 +139,7 @@ export function startHandlers(
     endpoint: (nodeId: number) => image.brokers.get(nodeId),
     event: onEvent,
     hourlyEvents: { reportLimited: () => {} },
-    migrationFence: { admit: (write: () => unknown) => write(), unnamedImporters: new Map() },
+    migrationFence: { admit: (write: () => unknown) => write() },
   } as unknown as Broker
   const dispatch = new Dispatch(broker, options.handlers ?? apiHandlers)
   const sharedOrder = socketlessOrder()

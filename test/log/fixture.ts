@@ -177,14 +177,7 @@ export function startEpoch(log: Log, epoch = log.lastEpoch + 1): number {
 
 /** A change of voters, one of whom has a known disk. */
 export function votersControlEntry(voters: readonly number[]): ControlEntry {
-  const disk = '0b5c7f4e-8d1a-4f57-9a53-3f1f6f2f9c01'
-  return {
-    kind: 'voters',
-    voters,
-    outgoing: [1],
-    revision: 0,
-    disks: [...voters.map((id) => (id === 1 ? disk : '')), ''],
-  }
+  return { kind: 'voters', voters, outgoing: [1], revision: 0 }
 }
 
 export async function flush(log: Log): Promise<number> {

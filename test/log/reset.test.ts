@@ -6,19 +6,12 @@ import type { Log, NewStart } from '../../src/log/log.ts'
 import type { DiskOperation } from '../../src/testkit/world/sim-disk.ts'
 import { append, Bench, flush, readAll, startEpoch, votersControlEntry } from './fixture.ts'
 
-const disk = '11111111-2222-4333-8444-555555555555'
 const start: NewStart = {
   offset: 100,
   position: 130,
   epoch: 7,
   start: 100,
-  voters: {
-    kind: 'voters',
-    voters: [1, 2, 4],
-    outgoing: [1, 2, 3],
-    revision: 0,
-    disks: ['', '', disk, '', '', ''],
-  },
+  voters: { kind: 'voters', voters: [1, 2, 4], outgoing: [1, 2, 3], revision: 0 },
   producers: Buffer.alloc(0),
 }
 

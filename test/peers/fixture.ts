@@ -100,7 +100,7 @@ export class Node {
   port = 0
 
   constructor(options: NodeOptions) {
-    const { id, clock, net, secret, maxLevel = 3 } = options
+    const { id, clock, net, secret, maxLevel = 9 } = options
     this.id = id
     this.address = options.address ?? `n${id}`
     this.diskId = options.diskId ?? diskIdOf(id)
@@ -126,7 +126,7 @@ export class Node {
         identify: () => {},
         connectionRefused: (peer) => this.refused.push(peer),
       },
-      neighbors: options.neighbors ?? (() => new Set()),
+      neighbors: options.neighbors ?? (() => new Set([1, 2, 3])),
       hasController: options.hasController ?? (() => true),
       onEvent: (event) => this.events.push(event),
     })

@@ -32,10 +32,6 @@ const ids = fc.array(
 )
 const revision = fc.nat(9)
 const founders = { fromIncarnation: 0, toIncarnation: 0 }
-const disks = fc.array(fc.constantFrom('', '00000000-0000-4000-8000-000000000001'), {
-  minLength: 1,
-  maxLength: 3,
-})
 const controlEntry = fc.oneof(
   record({ kind: fc.constant('epochStart' as const), leaderId: int }),
   record({ kind: fc.constant('voters' as const), voters: ids, outgoing: ids, revision }),
@@ -131,7 +127,6 @@ const message: fc.Arbitrary<QuorumMessage> = fc.oneof(
       voters: ids,
       outgoing: ids,
       revision,
-      disks,
     }),
     size: long,
     crc: fc.nat(2 ** 32 - 1),
@@ -206,7 +201,7 @@ t.test('messages are decoded as they were encoded, in whatever pieces they arriv
 
 t.test('batches are not copied', async (t) => {
   const batch = placed(0, 'y'.repeat(100_000))
-  const { frame } = new MessageEncoder(1).frame([append(0, [batch])])
+  const { frame } = new MessageEncoder(peerVersions[1]).frame([append(0, [batch])])
   t.ok(frame.pieces.includes(batch))
   t.ok(frame.bytes - batch.length < 250, `${frame.bytes - batch.length} bytes besides the batch`)
 })
@@ -320,7 +315,10 @@ t.test('a valid frame with invalid messages is refused as malformed', async (t) 
         const head = Buffer.from(frame.head)
         head[at] = byte
         try {
-          new MessageDecoder(1).messages(new Reader(head, 1), frame.payload.subarray(0, payloadBytes))
+          new MessageDecoder(peerVersions[1]).messages(
+            new Reader(head, 1),
+            frame.payload.subarray(0, payloadBytes),
+          )
         } catch (error) {
           if (!(error instanceof Faulted)) throw error
           refused++
@@ -332,22 +330,19 @@ t.test('a valid frame with invalid messages is refused as malformed', async (t) 
   t.ok(refused > 1000, `${refused} refused`)
 })
 
-void t.test(
-  'the two notices of a leader keep the layout of a conflict, in which 0.5 reads them',
-  async (t) => {
-    const bytesOf = (message: QuorumMessage) =>
-      new MessageEncoder(3).frame([{ replica: `${topic}-0`, ...founders, message }]).frame.pieces
-    const released = { type: 'conflict', epoch: 4, from: 9, positionEpoch: 0, attempt: 0 } as const
-    t.strictSame(
-      bytesOf({ type: 'aheadOfLeader', epoch: 4, matched: 9 }),
-      bytesOf({ ...released, position: 0 }),
-    )
-    t.strictSame(
-      bytesOf({ type: 'removalPosition', epoch: 4, position: 9 }),
-      bytesOf({ ...released, position: 9 }),
-    )
-  },
-)
+void t.test('the two notices of a leader keep the layout of a conflict', async (t) => {
+  const bytesOf = (message: QuorumMessage) =>
+    new MessageEncoder(peerVersions[1]).frame([{ replica: `${topic}-0`, ...founders, message }]).frame.pieces
+  const released = { type: 'conflict', epoch: 4, from: 9, positionEpoch: 0, attempt: 0 } as const
+  t.strictSame(
+    bytesOf({ type: 'aheadOfLeader', epoch: 4, matched: 9 }),
+    bytesOf({ ...released, position: 0 }),
+  )
+  t.strictSame(
+    bytesOf({ type: 'removalPosition', epoch: 4, position: 9 }),
+    bytesOf({ ...released, position: 9 }),
+  )
+})
 
 function append(index: number, batches: Buffer[]): PeerMessage {
   const entries = { controlEntries: [], batches }

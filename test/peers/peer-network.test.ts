@@ -90,10 +90,7 @@ t.test('a link that fails in one direction closes the connections, which open ag
     await cluster.clock.advance(2 * peerSettings.idleTimeoutMs)
     t.notOk(one.network.isConnected(2) || two.network.isConnected(1), 'TCP needs both directions')
     t.equal(one.messagesOf('peer.disconnected').length, 1)
-    t.match(
-      one.messagesOf('peer.disconnected')[0],
-      directions[0] === true && directions[1] === false ? /closed/ : /no response for 400 ms/,
-    )
+    t.match(one.messagesOf('peer.disconnected')[0], /no response for 400 ms/)
     one.network.send(2, [heartbeat(1)])
     cluster.net.healAll()
     one.lost.length = 0

@@ -20,7 +20,6 @@ async function start(options: Partial<NodeOptions> = {}) {
   const add = (id: number, neighbors: number[]) =>
     peers.node({
       id,
-      maxLevel: 6,
       settings: { quietMs },
       neighbors: () => new Set(neighbors),
       net: meter.metered(`n${id}`, peers.net.at(`n${id}`)),
@@ -41,15 +40,6 @@ t.test('a connection that nothing depends on stays open with one ping in a long 
   // Two peers, four connections with each, a ping and a pong.
   t.ok(meter.of('n3').messages <= 3 * 2 * 4 * 2, `${meter.of('n3').messages} frames`)
   t.strictSame(lossesOf(nodes), [])
-})
-
-t.test('below feature level 6 every connection is pinged at each check', async (t) => {
-  const { clock, net, nodes } = await start({ maxLevel: 5 })
-  await clock.advance(quietMs / 2)
-  t.strictSame(lossesOf(nodes), [])
-  net.powerOff('n3')
-  await clock.advance(2 * idleTimeoutMs)
-  t.notOk(nodes[0].network.isConnected(3))
 })
 
 t.test('a silent broker is noticed by its neighbor, which tells the others', async (t) => {

@@ -96,11 +96,6 @@ t.test("retention limits a delay from the append on, whatever the record's times
   }
 })
 
-t.test('below the feature level a delay is refused, and nothing is marked', async (t) => {
-  t.throws(() => stored(build([header(nowMs + 1)]), { allowsDelays: false }), /feature level 5/)
-  t.equal(dueTimes(stored(build([header(nowMs)]), { allowsDelays: false })), null)
-})
-
 t.test('a trusted batch is checked only if its producer has marked it', async (t) => {
   const trusting = { validatesCompressed: false }
   t.throws(() => stored(build([header('soon')], 'gzip', true), trusting), /not "soon"/)

@@ -23,6 +23,6 @@ export function rulesWith(changes: RuleChanges = {}): ProduceRules {
       retentionMs: Infinity,
       ...changes,
     },
-    request: { version: 9, nowMs, allowsDelays: true, ...changes },
+    request: { version: 9, nowMs, ...changes },
   }
 }

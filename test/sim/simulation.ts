@@ -29,7 +29,7 @@ import { Cluster } from './cluster.ts'
 import { sleep } from './context.ts'
 import { DamageWaves } from './damage/all-replicas.ts'
 import { damageLeader } from './damage/damage.ts'
-import { refusePatches } from './damage/old-peers.ts'
+import { withholdPatches } from './damage/withheld-patches.ts'
 import { Disaster } from './disaster/disaster.ts'
 import { Ledger } from './disaster/ledger.ts'
 import { reducedForDisaster } from './disaster/plan.ts'
@@ -112,7 +112,7 @@ export async function simulate(seed: number, options: SimulationOptions = {}): P
   }
   process.on('unhandledRejection', onUncaught)
   stateChecker.attach()
-  const allowPatches = plan.damage?.hasOldPeers === true ? refusePatches() : null
+  const allowPatches = plan.damage?.withholdsPatches === true ? withholdPatches() : null
   let simulation: Simulation | undefined
   try {
     simulation = new Simulation(plan, clock, recorder, stateChecker)

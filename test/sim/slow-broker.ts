@@ -33,8 +33,6 @@ const throttlingLimits = [
 /** A broker needs two neighbors to compare itself with, which a controller among three always has. */
 export function withSlowBroker(plan: Plan): Plan | null {
   if (plan.voters.length < 3 || plan.startsAtPreviousLevel) return null
-  // A demotion needs feature level 8, at which every broker serves patches.
-  if (plan.damage?.hasOldPeers === true) return null
   const random = new SeededRandom(plan.seed).fork('slow broker')
   const settings = Object.entries(plan.settings).filter(([name]) => !throttlingLimits.includes(name))
   return {

@@ -66,12 +66,7 @@ export class AdmissionDesk {
     if (!request.hasCluster) checkNotRetired(image, from)
     if (!clusterLog.executor.isReady) return this.#response('redirected', request)
     await clusterLog.replica.confirmLeadership()
-    if (!this.#needsNewDisk(request, from)) return this.#response('member', request)
-    if (!request.mayReplace) return this.#response('outdated', request)
-    throw new Refused(
-      'UNSUPPORTED_VERSION',
-      'replacing a disk requires feature level 4: start this broker with the release of the controller',
-    )
+    return this.#response(this.#needsNewDisk(request, from) ? 'outdated' : 'member', request)
   }
 
   /** Whether the broker needs a new disk id. An unregistered initial controller does, as it may have voted already. */
@@ -85,7 +80,7 @@ export class AdmissionDesk {
   /** @throws Refused */
   async #replace(disk: Disk, id: number): Promise<NewDisk> {
     const { world, clusterLog, quorum } = this.#options
-    await this.#prepareReplacement(disk, id, null)
+    await this.#checkReplacement(disk, id, null)
     const diskId = uuidOf(world.random.bytes(16))
     const reply = await quorum.demote(id, () =>
       clusterLog.executor.execute<'replaceDisk'>({ type: 'replaceDisk', id, freshDiskId: diskId }),
@@ -97,7 +92,7 @@ export class AdmissionDesk {
   /** @throws Refused */
   async #exchange({ runId, ...disk }: ExchangeRequest, id: number): Promise<ExchangedDisk> {
     const { world, clusterLog, quorum } = this.#options
-    await this.#prepareReplacement(disk, id, runId)
+    await this.#checkReplacement(disk, id, runId)
     const freshDiskId = uuidOf(world.random.bytes(16))
     const reply = await quorum.demote(id, () =>
       clusterLog.executor.execute<'exchangeDisk'>({ type: 'exchangeDisk', id, freshDiskId, ...disk }),
@@ -107,7 +102,7 @@ export class AdmissionDesk {
   }
 
   /** Checks that `disk` may take the place of the registered one. @throws Refused */
-  async #prepareReplacement(disk: Disk, id: number, runId: string | null): Promise<void> {
+  async #checkReplacement(disk: Disk, id: number, runId: string | null): Promise<void> {
     const { clusterLog, image, peers } = this.#options
     await clusterLog.replica.confirmLeadership()
     if (image.finalizedLevel < baseLevel)

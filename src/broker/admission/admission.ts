@@ -11,12 +11,10 @@ import { formatHostPort } from '../../config/listeners.ts'
 import { EventLimiter } from '../../io/event-limiter.ts'
 import { TaskScope } from '../../io/task-scope.ts'
 import type { World } from '../../io/world.ts'
-import { completeRollback } from '../../machines/cluster/replaced-disks.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { isVersionRefusal } from '../../peers/broker-identity.ts'
 import type { DialOutcome } from '../../peers/dial-outcome.ts'
 import type { PeerNetwork } from '../../peers/peer-network.ts'
-import { UnsupportedCall } from '../../peers/unsupported-call.ts'
 import { admissionOutcomes, peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { PeerCall } from '../../protocol/peer/peer-call.ts'
 import type { Address, ClusterPeers } from '../cluster/cluster-peers.ts'
@@ -102,23 +100,17 @@ export class Admission {
    * @throws Faulted; Refused when it is closed
    */
   async completeRollback(): Promise<void> {
-    const { nodeId, dataDirectory, image, replica, calls, onEvent } = this.#options
+    const { nodeId, dataDirectory, replica, calls, onEvent } = this.#options
     const { pendingRollback } = dataDirectory.identity
     if (pendingRollback === undefined) return
     const request = { ...pendingRollback, held: heldReplicas(dataDirectory) }
     const ask = async () => {
       if (replica.fault !== null) throw replica.fault
-      try {
-        return await calls.call(
-          replica.hasLeader ? replica.leaderId : nodeId,
-          peerCalls.completeRollback,
-          request,
-        )
-      } catch (error) {
-        if (!(error instanceof UnsupportedCall)) throw error
-        // A controller of the previous release keeps no list of disowned replicas, so there is nothing to record.
-        return completeRollback(image, { type: 'completeRollback', id: nodeId, ...request }).reply
-      }
+      return await calls.call(
+        replica.hasLeader ? replica.leaderId : nodeId,
+        peerCalls.completeRollback,
+        request,
+      )
     }
     const decision = await this.#scope.retryOnError(retryMs, ask, (error) => error instanceof Refused)
     for (const event of await adoptRollback(dataDirectory, decision)) onEvent(event)
@@ -232,9 +224,7 @@ export class Admission {
   async #survey(): Promise<DiskSurvey[]> {
     const { nodeId, dataDirectory, peers } = this.#options
     const others = peers.addresses().filter(({ id }) => id !== nodeId)
-    const surveys = await Promise.all(
-      others.map((address) => this.#call(address, peerCalls.survey, {}, async () => null)),
-    )
+    const surveys = await Promise.all(others.map((address) => this.#call(address, peerCalls.survey, {})))
     return surveys.filter((one): one is DiskSurvey => one?.recoveries === dataDirectory.identity.recoveries)
   }
 
@@ -263,16 +253,15 @@ export class Admission {
   }
 
   /** @throws Faulted */
-  #askForDisk(controller: Address): Promise<ExchangedDisk | null> {
+  async #askForDisk(controller: Address): Promise<ExchangedDisk | null> {
     const { dataDirectory } = this.#options
     const { clusterId, diskId, diskEpoch } = dataDirectory.identity
-    const asEmpty = async (): Promise<ExchangedDisk | null> => {
+    if (clusterId === '') {
       const disk = await this.#call(controller, peerCalls.replaceDisk, { diskId, diskEpoch })
       return disk && { ...disk, rolledBack: [] }
     }
-    if (clusterId === '') return asEmpty()
     const request = { runId: dataDirectory.runId, diskId, diskEpoch, held: heldReplicas(dataDirectory) }
-    return this.#call(controller, peerCalls.exchangeDisk, request, asEmpty)
+    return await this.#call(controller, peerCalls.exchangeDisk, request)
   }
 
   #ask(address: Address): Promise<AdmissionResponse | null> {
@@ -281,12 +270,10 @@ export class Admission {
     return this.#call(address, peerCalls.admit, request)
   }
 
-  /** @param fallback takes the place of a call that the release of the other broker lacks */
   async #call<Request, Response>(
     address: Address,
     call: PeerCall<Request, Response>,
     request: NoInfer<Request>,
-    fallback?: () => Promise<NoInfer<Response> | null>,
   ): Promise<Response | null> {
     const { network } = this.#options
     if (network === null || this.#phase === 'ended') return null
@@ -298,8 +285,6 @@ export class Admission {
     } catch (error) {
       if (!(error instanceof Refused || error instanceof Faulted)) throw error
       if (isVersionRefusal(error)) this.#options.onVersionRefused(`the broker at ${formatHostPort(address)}`)
-      const isUnsupported = error instanceof Refused && error.detail === new UnsupportedCall(call.kind).detail
-      if (isUnsupported && fallback !== undefined) return await fallback()
       const isRemoved =
         call.kind === peerCalls.admit.kind &&
         error instanceof Refused &&
@@ -362,12 +347,7 @@ function describeFailure(address: string, error: Refused | Faulted): string {
     const what = error.message.replace(`${error.source}: `, '')
     return what.includes(address) ? what : `${address}: ${what}`
   }
-  if (error.detail !== new UnsupportedCall(peerCalls.replaceDisk.kind).detail)
-    return `${address}: ${error.detail}`
-  return (
-    `the controller at ${address} runs the previous release, which cannot replace the disk of a newer broker: ` +
-    'start this broker with that release, and upgrade it when it is in sync (see docs/upgrades.md)'
-  )
+  return `${address}: ${error.detail}`
 }
 
 const outcomeOf = ({ outcome }: AdmissionResponse) => admissionOutcomes[outcome]

@@ -10,7 +10,6 @@ import type { BrokerEvent } from '../../base/event.ts'
 import type { Steps } from '../../base/steps.ts'
 import { TaskScope } from '../../io/task-scope.ts'
 import type { MoveReplicas } from '../../machines/cluster/commands.ts'
-import { featureLevels, isEnabled, levelTooLow } from '../../machines/cluster/features.ts'
 import { balancerMoves, type ClusterState, historyOf, type Topic } from '../../machines/cluster/state.ts'
 import { headroomOf } from '../../planner/disk-budget.ts'
 import { addedBy } from '../../planner/plan.ts'
@@ -198,16 +197,14 @@ export class Balancer {
 
   /** @throws Refused when this broker ceases to be the controller */
   async #round(): Promise<void> {
-    const { image, world } = this.#options
+    const { world } = this.#options
     if (!this.#isController) return this.#forget()
-    if (isEnabled(image, 'balancer')) {
-      await this.#abandonHopelessMoves()
-      const review = this.#review
-      if (review?.conditions !== this.#conditions() || world.clock.monotonic() >= review.expiresMs)
-        this.#review = await this.#plan()
-      await this.#startMoves()
-      await this.#replaceController()
-    }
+    await this.#abandonHopelessMoves()
+    const review = this.#review
+    if (review?.conditions !== this.#conditions() || world.clock.monotonic() >= review.expiresMs)
+      this.#review = await this.#plan()
+    await this.#startMoves()
+    await this.#replaceController()
     this.#log()
   }
 
@@ -424,10 +421,6 @@ export class Balancer {
         disk === null || !isConnected(presence) ? -1 : usedPercent(disk.freeBytes, disk.totalBytes),
     }))
     const waiting = this.#waiting
-    if (this.#isOn && !isEnabled(image, 'balancer')) {
-      const explanation = levelTooLow('the balancer', featureLevels.balancer, image.finalizedLevel)
-      return { state: 'paused', explanation, waiting, brokers }
-    }
     const decision = this.#decision
     const progress = { isOn: this.#isOn, hasWork: this.#hasWork, decision, running: balancerMoves(image) }
     return { ...summarize(progress), waiting, brokers }

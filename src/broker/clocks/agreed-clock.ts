@@ -9,7 +9,6 @@ import { formatDuration } from '../../base/units.ts'
 import type { Settings } from '../../config/settings.ts'
 import { BackgroundLoop } from '../../io/background-loop.ts'
 import type { World } from '../../io/world.ts'
-import { UnsupportedCall } from '../../peers/unsupported-call.ts'
 import { clockCall } from '../../protocol/peer/clock-call.ts'
 import { haveSameMembers } from '../../raft/membership.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
@@ -30,8 +29,7 @@ export interface AgreedClockOptions {
 
 /** One reading of another broker's clock. It was taken between the monotonic times `sentMs` and `receivedMs`. */
 interface Reading {
-  /** null if the broker runs a release that does not tell. */
-  readonly wallMs: number | null
+  readonly wallMs: number
   readonly sentMs: number
   readonly receivedMs: number
   /** By how much that clock was ahead of this one at least; negative if it was behind. */
@@ -102,7 +100,7 @@ export class AgreedClock extends BackgroundLoop {
       const reading = this.#readings.get(id)
       if (id === nodeId) known.push(own)
       if (reading === undefined) continue
-      const range = continued(reading, wallMs, monotonicMs) ?? steady
+      const range = continued(reading, wallMs, monotonicMs)
       if (monotonicMs - reading.receivedMs <= readingAgeMsMax) known.push(range)
       latestMs = Math.max(latestMs, range.latestMs)
     }
@@ -129,7 +127,7 @@ export class AgreedClock extends BackgroundLoop {
   get skews(): { readonly nodeId: number; readonly skewMs: number }[] {
     return this.#options.neighbors().flatMap((nodeId) => {
       const reading = this.#readings.get(nodeId)
-      return reading === undefined || reading.wallMs === null ? [] : [{ nodeId, skewMs: reading.skewMs }]
+      return reading === undefined ? [] : [{ nodeId, skewMs: reading.skewMs }]
     })
   }
 
@@ -161,17 +159,16 @@ export class AgreedClock extends BackgroundLoop {
   async #read(id: number): Promise<void> {
     const { world, calls } = this.#options
     const [sentMs, sentWallMs] = [world.clock.monotonic(), world.clock.now()]
-    let wallMs: number | null = null
+    let wallMs: number
     try {
       wallMs = (await calls.call(id, clockCall, {})).nowMs
     } catch (error) {
-      if (!(error instanceof Refused)) throw error
-      if (!(error instanceof UnsupportedCall)) return
+      if (error instanceof Refused) return
+      throw error
     }
     if (this.scope.isCancelled || sentMs < (this.#readings.get(id)?.sentMs ?? -Infinity)) return
     const [receivedMs, receivedWallMs] = [world.clock.monotonic(), world.clock.now()]
-    const skewMs =
-      wallMs === null ? 0 : Math.max(0, wallMs - receivedWallMs) + Math.min(0, wallMs - sentWallMs)
+    const skewMs = Math.max(0, wallMs - receivedWallMs) + Math.min(0, wallMs - sentWallMs)
     this.#readings.set(id, { wallMs, sentMs, receivedMs, skewMs })
     this.#appendTimes.clear()
     this.#reportSkew(id, skewMs)
@@ -195,7 +192,7 @@ export class AgreedClock extends BackgroundLoop {
     for (const id of this.#neighbors) {
       const reading = this.#readings.get(id)
       if (reading !== undefined && monotonicMs - reading.receivedMs <= readingAgeMsMax)
-        times.push(continued(reading, wallMs, monotonicMs)?.earliestMs ?? wallMs)
+        times.push(continued(reading, wallMs, monotonicMs).earliestMs)
     }
     const offsets = times.map((ms) => ms - monotonicMs)
     const hasMoved = (ms: number, at: number) => Math.abs(ms - (this.#offsets[at] ?? Infinity)) >= movedMsMin
@@ -218,8 +215,7 @@ export class AgreedClock extends BackgroundLoop {
 }
 
 /** What the clock of a reading shows now. If it may show the same as this broker's, it is taken to. */
-function continued(reading: Reading, ownMs: number, monotonicMs: number): TimeRange | null {
-  if (reading.wallMs === null) return null
+function continued(reading: Reading, ownMs: number, monotonicMs: number): TimeRange {
   // Wall clocks count whole milliseconds.
   const earliestMs = Math.floor(reading.wallMs + monotonicMs - reading.receivedMs) - 1
   const latestMs = Math.ceil(reading.wallMs + monotonicMs - reading.sentMs) + 1

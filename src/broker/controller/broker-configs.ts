@@ -3,7 +3,6 @@
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { isKafkaTuning } from '../../config/kafka-settings.ts'
-import { retiredSettings } from '../../config/retired-settings.ts'
 import { isDynamicStore } from '../../config/scoped-names.ts'
 import { intendedSecuritySetting, isSettingName, type Settings } from '../../config/settings.ts'
 import { unusableConfigs } from '../../config/topic-settings.ts'
@@ -36,7 +35,7 @@ export function applyBrokerConfigs(
     settings.forget(source)
     for (const [name, value] of configs ?? []) {
       try {
-        if (isSettingName(name) || isDynamicStore(name) || retiredSettings.has(name) || isKafkaTuning(name))
+        if (isSettingName(name) || isDynamicStore(name) || isKafkaTuning(name))
           settings.set(name, value, source)
       } catch (error) {
         // A different release has accepted this value. Only warn, so that this broker starts and the setting can be

@@ -14,14 +14,12 @@ import type { EventLimiter } from '../../io/event-limiter.ts'
 import type { Clock, Random } from '../../io/world.ts'
 import type { ClusterCommand, ClusterReplies } from '../../machines/cluster/commands.ts'
 import type { RemainingConfigs } from '../../machines/cluster/config-removals.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
 import { skippableProducerIds } from '../../machines/cluster/producer-id-ranges.ts'
 import {
   afterBrokerRemovals,
   afterGroupRemovals,
   afterTopicRemovals,
 } from '../../machines/cluster/protected-topics.ts'
-import { checkScramEnabled } from '../../machines/cluster/scram.ts'
 import { type ClusterState, fullFactor } from '../../machines/cluster/state.ts'
 import type { Acl, AclFilter } from '../../protocol/acl.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
@@ -181,13 +179,10 @@ export class ClusterController implements Controller {
   /** Sends an alteration to the controller, and warns of the protective configs that stay. */
   async #alterConfigs(
     alteration: ConfigCommand,
-    { spared, removed }: RemainingConfigs,
+    { spared }: RemainingConfigs,
     { event, subject, command, fields }: AlteredResource,
   ): Promise<void> {
-    const { image, commands } = this.#options
-    // A controller of an older release removes whatever it is asked to, so it is asked only for the other removals.
-    const isNarrowed = spared.length > 0 && !isEnabled(image, 'protectiveConfigs')
-    await commands.execute(isNarrowed ? { ...alteration, replace: false, remove: removed } : alteration)
+    await this.#options.commands.execute(alteration)
     // The recorded number of partitions is not described as a config of the topic, so nobody has asked to remove it.
     const configs = spared.filter((name) => name !== initialPartitionsConfig)
     if (alteration.validateOnly || configs.length === 0) return
@@ -270,15 +265,12 @@ export class ClusterController implements Controller {
   }
 
   async setScramCredentials(change: Parameters<Controller['setScramCredentials']>[0]): Promise<boolean> {
-    const { commands, image, random } = this.#options
-    // Check the feature level here, because below it the controller may run a release that lacks the command.
-    checkScramEnabled(image)
+    const { commands, random } = this.#options
     const freshDecoyKey = random.bytes(32)
     return (await commands.execute({ type: 'setScramCredentials', ...change, freshDecoyKey })).isApplied
   }
 
   async deleteScramCredential(credential: Parameters<Controller['deleteScramCredential']>[0]): Promise<void> {
-    checkScramEnabled(this.#options.image)
     await this.#options.commands.execute({ type: 'deleteScramCredential', ...credential })
   }
 

@@ -113,7 +113,7 @@ function remedyFor(dataDirectory: DataDirectory): string {
 }
 
 async function open(options: ClusterLogOptions): Promise<ClusterLog> {
-  const { clock, dataDirectory, settings, nodeId, replicas, image, follower, onEvent } = options
+  const { clock, dataDirectory, settings, nodeId, replicas, follower, onEvent } = options
   const { voters, seeds, incarnation } = dataDirectory.identity
   if (dataDirectory.standings.of(clusterLogName).kind === 'outdated') {
     if (dataDirectory.hasFiles(clusterLogName))
@@ -133,7 +133,6 @@ async function open(options: ClusterLogOptions): Promise<ClusterLog> {
     founders,
     members: founders,
     isFounder: true,
-    diskOf: (id) => image.brokers.get(id)?.diskId ?? '',
     isOnlyReplica: isOnlyController(dataDirectory),
     // A broker that has founded its cluster alone stores a vote once other controllers have joined.
     isReplicated:

@@ -12,7 +12,6 @@ import { isSuperseded, metadataMemberOf, retireBroker } from '../../machines/clu
 import { namedControllers } from '../../machines/cluster/controllers.ts'
 import { isEnabled } from '../../machines/cluster/features.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
-import { UnsupportedCall } from '../../peers/unsupported-call.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { ClusterPeers } from '../cluster/cluster-peers.ts'
@@ -102,10 +101,7 @@ export class ClusterQuorum {
     if (!this.#isReconciling && !this.#options.peers.isAlone) this.#scope.spawn(() => this.#reconcile())
   }
 
-  /**
-   * Asks the active controller until `isSettled`. Call it after registration, and when this broker enters the target,
-   * because a controller below feature level 5 adds only the voters that ask.
-   */
+  /** Asks the active controller until `isSettled`. Call it after registration, and when this broker enters the target. */
   awaitVote(): void {
     this.#scope.spawn(async () => {
       await this.#scope.retry(retryMs, () => this.#askForVote())
@@ -180,7 +176,6 @@ export class ClusterQuorum {
     const outdated = [...excluded('outdated'), ...superseded.filter((id) => !inSync.includes(id))]
     return {
       stored: namedControllers(image),
-      canStore: isEnabled(image, 'addedControllers'),
       mayShrink: isEnabled(image, 'fewerControllers'),
       // An observer that has joined a cluster of one controller may know no voter yet, and is no founder.
       founders: founders.length > 0 || replica.voters.length === 0 ? founders : [nodeId],
@@ -310,7 +305,7 @@ export class ClusterQuorum {
       return true
     } catch (error) {
       if (!(error instanceof Refused)) throw error
-      return error instanceof UnsupportedCall
+      return false
     }
   }
 

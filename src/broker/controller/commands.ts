@@ -41,7 +41,6 @@ const notRepeatable: readonly ForwardedCommand['type'][] = [
   'deleteAcls',
   'deleteTopic',
   'createPartitions',
-  'retireBroker',
 ]
 
 /** These errors guarantee that an attempt was not executed. */

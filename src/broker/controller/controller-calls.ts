@@ -60,11 +60,6 @@ export function serveControllerCalls(calls: Pick<PeerCalls, 'serve'>, targets: C
     if (!isRegistration && !image.brokers.has(from)) {
       throw new Refused('CLUSTER_AUTHORIZATION_FAILED', `node ${from} is not a broker of this cluster`)
     }
-    // A controller below feature level 5 sends this after giving up its own vote, which it may have regained since.
-    if (command.type === 'retireBroker') {
-      await membership.unregisterBroker(command.id)
-      return { offset: replica.highWatermark, reply: null }
-    }
     const reply = await executor.execute<typeof command.type>(command as never)
     return { offset: replica.highWatermark, reply }
   })

@@ -46,12 +46,12 @@ export interface Controller {
   beginning(topic: string): Promise<void> | undefined
   /**
    * Resolves to false when `isInitial` and the cluster has had a credential before.
-   * @throws Refused UNACCEPTABLE_CREDENTIAL; UNSUPPORTED_VERSION below the feature level
+   * @throws Refused UNACCEPTABLE_CREDENTIAL
    */
   setScramCredentials(
     change: Without<Asked<'setScramCredentials'>, 'type' | 'freshDecoyKey'>,
   ): Promise<boolean>
-  /** @throws Refused RESOURCE_NOT_FOUND; UNSUPPORTED_VERSION below the feature level */
+  /** @throws Refused RESOURCE_NOT_FOUND */
   deleteScramCredential(credential: Without<Asked<'deleteScramCredential'>, 'type'>): Promise<void>
   /** Resolves when this broker's image has every change that was committed before the call. @throws Refused */
   catchUp(): Promise<void>

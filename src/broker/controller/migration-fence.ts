@@ -1,10 +1,7 @@
 /** Orders the writes of migrations with the promotions that end them (docs/internals/migrations.md). */
 
 import { Refused } from '../../base/errors.ts'
-import { BoundedMap } from '../../base/maps.ts'
 import type { MigrationReport, Promotion } from '../../machines/cluster/commands.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
-import { checkCopiesEnabled } from '../../machines/cluster/migrations.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { ClusterPeers } from '../cluster/cluster-peers.ts'
@@ -18,11 +15,7 @@ export interface MigrationFenceOptions {
   readonly peers: Pick<ClusterPeers, 'isAlive'>
 }
 
-const importersRememberedMax = 1000
-
 export class MigrationFence {
-  /** The hosts and principals that have sent this broker an import without naming a migration, as release 0.7 does. */
-  readonly unnamedImporters = new BoundedMap<string, true>(importersRememberedMax)
   readonly #options: MigrationFenceOptions
   /** The admitted writes that are in progress. */
   readonly #writes = new Set<Promise<unknown>>()
@@ -43,8 +36,7 @@ export class MigrationFence {
    * @throws Refused if the controller cannot be reached
    */
   async admit<T>(write: () => T | Promise<T>): Promise<T> {
-    const { image, commands } = this.#options
-    if (isEnabled(image, 'copies')) await commands.catchUp()
+    await this.#options.commands.catchUp()
     const running = Promise.resolve(write())
     this.#writes.add(running)
     return await running.finally(() => this.#writes.delete(running))
@@ -59,15 +51,12 @@ export class MigrationFence {
 
   /** @throws Refused */
   async report(report: Omit<MigrationReport, 'type'>): Promise<void> {
-    const { image, commands } = this.#options
-    checkCopiesEnabled(image)
-    await commands.execute({ type: 'reportMigration', ...report })
+    await this.#options.commands.execute({ type: 'reportMigration', ...report })
   }
 
   /** Resolves with the brokers that are down. They admit no write before they have the promotion. @throws Refused */
   async promote(promotion: Omit<Promotion, 'type'>): Promise<number[]> {
     const { image, commands, calls, peers } = this.#options
-    checkCopiesEnabled(image)
     await commands.execute({ type: 'promoteTopics', ...promotion })
     const drain = async (id: number): Promise<number[]> => {
       try {

@@ -16,8 +16,6 @@ export interface ControllerCandidate extends HostedBroker {
 export interface QuorumFacts {
   /** The setting `lograft.controllers`; empty until the target is first stored. */
   readonly stored: readonly number[]
-  /** Whether the feature level allows that setting. */
-  readonly canStore: boolean
   /** Whether a target may reduce the number of voters. Before feature level 5, a short list removed no vote. */
   readonly mayShrink: boolean
   readonly founders: readonly number[]
@@ -123,11 +121,7 @@ function stays({ retired, leaving }: QuorumFacts, id: number): boolean {
   return !retired.has(id) && !leaving.includes(id)
 }
 
-function needsStoring(
-  { stored, canStore, founders, leaving }: QuorumFacts,
-  target: readonly number[],
-): boolean {
-  if (!canStore) return false
+function needsStoring({ stored, founders, leaving }: QuorumFacts, target: readonly number[]): boolean {
   if (stored.length > 0) return !haveSameMembers(stored, target)
   // Store it before a decommission changes the voters, so that they return to it if the decommission fails.
   return !haveSameMembers(founders, target) || leaving.some((id) => target.includes(id))

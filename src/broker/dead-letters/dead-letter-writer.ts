@@ -10,7 +10,6 @@ import { type DeadLetterConfig, deadLetterTopicConfig } from '../../config/group
 import { EventLimiter } from '../../io/event-limiter.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
 import { Semaphore } from '../../io/waiting.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import { deadLetterCalls } from '../../protocol/peer/dead-letter-calls.ts'
 import type { PeerCalls } from '../cluster/peer-calls.ts'
@@ -67,9 +66,6 @@ export class DeadLetterWriter {
     this.#options = options
     this.#events = new EventLimiter({ clock, onEvent, countMax: 1, intervalMs: 60_000 })
     calls.serve(deadLetterCalls.appendWithReasons, (request) => appendLetters(options, request))
-    calls.serve(deadLetterCalls.append, ({ letters, ...route }) =>
-      appendLetters(options, { ...route, letters: letters.map((letter) => ({ ...letter, reason: null })) }),
-    )
   }
 
   get metrics(): DeadLetterMetrics {
@@ -142,12 +138,10 @@ export class DeadLetterWriter {
 
   /** @throws Refused with the broker that the operator has to look at */
   async #send(request: LetterRequest) {
-    const { calls, image } = this.#options
+    const { calls } = this.#options
     const leader = calls.leaderOrSelf(request.target)
     try {
-      if (isEnabled(image, 'leases'))
-        return await calls.call(leader, deadLetterCalls.appendWithReasons, request)
-      return await calls.call(leader, deadLetterCalls.append, request)
+      return await calls.call(leader, deadLetterCalls.appendWithReasons, request)
     } catch (error) {
       if (!(error instanceof Refused)) throw error
       throw new Refused(

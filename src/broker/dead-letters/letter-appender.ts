@@ -97,7 +97,7 @@ class LetterAppender {
   async #batchOf(letters: readonly DeadLetter[]): Promise<ValidBatch> {
     const [partition, origin] = [this.#partition, this.#origin]
     const nowMs = this.#options.clock.now()
-    const request = { version: Produce.clientMax, nowMs, allowsDelays: true, ignoresSizeLimits: true }
+    const request = { version: Produce.clientMax, nowMs, ignoresSizeLimits: true }
     const records = letters.map((one) => copyRecordOf(origin, one) ?? referenceRecordOf(origin, one))
     const batch = batchOf(records, nowMs)
     let verdict = await this.#inTime(

@@ -11,7 +11,6 @@ import {
   demotedBrokers,
   isAutomatic,
 } from '../../machines/cluster/degraded-brokers.ts'
-import { featureLevels, isEnabled, levelTooLow } from '../../machines/cluster/features.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { ReplicaHost } from '../../replica/replica-host.ts'
@@ -104,11 +103,6 @@ export class DegradationMonitor {
   }
 
   start(): void {
-    const { settings, image, onEvent } = this.#options
-    if (!this.#isEnabled && settings.get(setting) === 'always') {
-      const message = levelTooLow(`${setting}=always`, featureLevels.degradedBrokers, image.finalizedLevel)
-      onEvent({ level: 'warn', event: 'broker.degraded.deferred', message })
-    }
     this.#scheduleSample(0)
   }
 
@@ -124,10 +118,6 @@ export class DegradationMonitor {
       slowCause: cause,
       evidence,
     }
-  }
-
-  get #isEnabled(): boolean {
-    return isEnabled(this.#options.image, 'degradedBrokers')
   }
 
   #scheduleSample(count: number): void {
@@ -212,7 +202,7 @@ export class DegradationMonitor {
       this.#options.onEvent(eventOf(cause, observation))
     }
     const wanted = this.#wantedCause(cause, observation)
-    if (wanted !== cause && this.#isEnabled && !this.#isRecording) void this.#record(wanted)
+    if (wanted !== cause && !this.#isRecording) void this.#record(wanted)
   }
 
   #wantedCause(cause: DegradationCause | null, observation: Observation): DegradationCause | null {

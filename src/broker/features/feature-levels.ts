@@ -2,6 +2,7 @@
  * The feature level of the cluster as this broker knows it (machines/cluster/features.ts), and its copy in the
  * data directory, by which older releases refuse the directory.
  */
+import { assert } from '../../base/assert.ts'
 import { Faulted } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Settings } from '../../config/settings.ts'
@@ -26,6 +27,7 @@ export class FeatureLevels implements LocalLevels {
   constructor(options: FeatureLevelsOptions) {
     this.#options = options
     this.maxLevel = Math.min(newestLevel, options.settings.knobs.featureLevelMax)
+    assert(this.maxLevel >= baseLevel, `featureLevelMax is at least ${baseLevel}`)
   }
 
   get level(): number {

@@ -5,7 +5,6 @@
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Settings } from '../../config/settings.ts'
 import { rackAwareSelector } from '../../config/table.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import type { Leaders } from '../cluster/leaders.ts'
 import { hasMachine } from '../partitions/internal-topics.ts'
@@ -49,8 +48,7 @@ export function preferredReadReplica(
 ): number {
   const { settings, image } = broker
   if (settings.get('replica.selector.class') !== rackAwareSelector || !replica.isReady) return noReadReplica
-  // Below this feature level, a follower of an earlier release would send the consumer back to the leader in a loop.
-  if (!isEnabled(image, 'followerFetch') || hasMachine(topic.name)) return noReadReplica
+  if (hasMachine(topic.name)) return noReadReplica
   const isInRack = (id: number): boolean => image.brokers.get(id)?.rack === rackId
   if (isInRack(broker.nodeId)) return noReadReplica
   const nearby = replica.inSync.filter(

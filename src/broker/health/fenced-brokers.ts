@@ -49,7 +49,7 @@ export class FencedBrokers {
     for (const id of image.brokers.keys()) {
       if (id === nodeId) continue
       void calls.call(id, peerCalls.fenced, { isFenced }).catch((error: unknown) => {
-        // A broker that is unreachable, or of an older release, keeps listing this one.
+        // A broker that is unreachable keeps listing this one.
         if (!(error instanceof Refused)) throw error
       })
     }

@@ -2,8 +2,7 @@
  * Which brokers are out of disk space. Such a broker tells all others at each check of its disk, and their responses say
  * what its followers may delete. replica/replica-space.ts decides what that means for each replica.
  *
- * An announcement expires unless it is repeated, so no lost message or crash leaves a broker marked as full. A release
- * below feature level 6 refuses the call, and keeps sending records, which the blocked replicas drop.
+ * An announcement expires unless it is repeated, so no lost message or crash leaves a broker marked as full.
  */
 import { Reader } from '../../base/bytes.ts'
 import { Refused } from '../../base/errors.ts'

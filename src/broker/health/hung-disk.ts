@@ -10,7 +10,6 @@ import type { DeadlineDisk } from '../../io/deadline-disk.ts'
 import { TaskScope } from '../../io/task-scope.ts'
 import { withTimeout } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
-import { UnsupportedCall } from '../../peers/unsupported-call.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { DiskHang } from '../../replica/disk-health.ts'
 import type { ReplicaHost } from '../../replica/replica-host.ts'
@@ -164,8 +163,7 @@ export class HungDisk {
     this.#asked.add(id)
     const { isWorking } = await calls.call(id, peerCalls.diskProgress, {}).catch((error: unknown) => {
       if (!(error instanceof Refused)) throw error
-      // An older release does not know the call, but a hung disk would soon stop it from responding.
-      return { isWorking: error instanceof UnsupportedCall }
+      return { isWorking: false }
     })
     this.#asked.delete(id)
     // Shared storage resumes for all brokers at once, so the response counts only if this disk still hangs.

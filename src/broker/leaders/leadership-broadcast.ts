@@ -39,10 +39,7 @@ interface Entry {
   readonly isr: readonly number[]
 }
 
-/**
- * A wildcard epoch, published for an offline replica, which may not know the epoch that it led in before its restart.
- * Earlier releases ignore such an entry as outdated.
- */
+/** A wildcard epoch, published for an offline replica, which may not know the epoch that it led in before its restart. */
 const anyEpoch = -1
 
 /** How often the in-sync replicas are compared with what was published. */

@@ -126,7 +126,7 @@ export class Appender {
   }
 
   #validate(records: Buffer, { version, nowMs }: AppendOptions): Verdict {
-    const rules = this.#partition.produceRules({ version, nowMs, allowsDelays: true })
+    const rules = this.#partition.produceRules({ version, nowMs })
     return validateHeader(records, rules) ?? validateRecords(records, rules)
   }
 

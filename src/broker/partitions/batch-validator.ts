@@ -120,8 +120,8 @@ export class BatchValidator {
    * Validates one partition's batches in an ImportRecords request. `run` holds the batches, and the caller must not
    * reuse its memory until the promise resolves.
    */
-  validateImport(partition: Partition, run: Buffer, allowsDelays: boolean): Promise<Verdict> {
-    const rules = partition.produceRules({ version: 0, nowMs: 0, allowsDelays })
+  validateImport(partition: Partition, run: Buffer): Promise<Verdict> {
+    const rules = partition.produceRules({ version: 0, nowMs: 0 })
     return this.#slots.run(() => this.#validateLarge({ partition, records: run, rules }, true))
   }
 

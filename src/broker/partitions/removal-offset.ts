@@ -15,7 +15,7 @@ export interface CleanOffsetReport {
 }
 
 /** Why a broker gave no report. */
-export type MissingReport = 'offline' | 'upgrade' | 'replica unavailable'
+export type MissingReport = 'offline' | 'replica unavailable'
 
 export interface Holder {
   readonly nodeId: number

@@ -8,7 +8,6 @@ import { noPatch, withoutOutcomes } from '../../log/damage/patch.ts'
 import { readPatch } from '../../log/damage/patch-reader.ts'
 import type { Patch, PatchRequest } from '../../log/log.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
-import { UnsupportedCall } from '../../peers/unsupported-call.ts'
 import { patchPeerStates, peerCalls } from '../../protocol/peer/call-kinds.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { PartitionId, PeerCalls } from '../cluster/peer-calls.ts'
@@ -32,8 +31,7 @@ export interface PatchExchangeOptions {
 
 export interface PatchResponse {
   readonly patch: Patch
-  /** null if the broker runs release 0.8, which does not tell. */
-  readonly state: PeerState | null
+  readonly state: PeerState
 }
 
 /** How many logs are repaired at a time. Each holds a patch in memory, and may copy a segment. */
@@ -60,7 +58,7 @@ export class PatchExchange {
       return { patch: response, state: patchPeerStates[response.state] ?? 'unavailable' }
     } catch (error) {
       if (!(error instanceof Refused)) throw error
-      return { patch: noPatch, state: error instanceof UnsupportedCall ? null : 'unavailable' }
+      return { patch: noPatch, state: 'unavailable' }
     }
   }
 

@@ -1,7 +1,7 @@
 /** Decides what a running replica does about damage that no patch has repaired. @see docs/internals/repair.md */
 import type { patchPeerStates } from '../../protocol/peer/call-kinds.ts'
 
-/** The state of another replica, by its last response. A broker of release 0.8 cannot tell, and counts as 'whole' while it is in sync. */
+/** The state of another replica, by its last response. */
 export type PeerState = (typeof patchPeerStates)[number]
 
 export interface RepairFacts {

@@ -8,7 +8,6 @@ import type { LogView, PatchResult, PatchSource } from '../../log/log.ts'
 import type { SegmentDamaged } from '../../log/segment/segment.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { members } from '../../raft/membership.ts'
-import type { Leaders } from '../cluster/leaders.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
 import type { PatchExchange } from './patch-exchange.ts'
@@ -18,7 +17,6 @@ export interface RepairContext {
   readonly nodeId: number
   readonly image: Pick<ClusterState, 'brokers'>
   readonly isAlive: (broker: number) => boolean
-  readonly leaders: Pick<Leaders, 'of'>
   readonly scope: TaskScope
   readonly patches: PatchExchange
   readonly space: Pick<DiskSpace, 'allowance'>
@@ -97,7 +95,7 @@ export class ReplicaRepair {
 
   /** Runs one round, and records the state of each voter that was asked in `peers`. */
   #patch(peers: Map<number, PeerState>): Promise<PatchResult> {
-    const { nodeId, image, isAlive, patches, leaders } = this.#context
+    const { nodeId, image, isAlive, patches } = this.#context
     const { topic, index, replica, highWatermark } = this.#partition
     const voters = members(replica.membership).map(brokerOf)
     const others = (topic.placements[index] ?? []).filter((broker) => broker !== nodeId)
@@ -110,9 +108,7 @@ export class ReplicaRepair {
       (broker): PatchSource =>
         async (request) => {
           const { patch, state } = await patches.fetch(broker, { topicId: topic.id, index, ...request })
-          const isInSync = leaders.of(topic.id, index)?.isr.includes(broker) === true
-          if (broker !== nodeId && voters.includes(broker))
-            peers.set(broker, state ?? (isInSync ? 'whole' : 'unavailable'))
+          if (broker !== nodeId && voters.includes(broker)) peers.set(broker, state)
           return hasSeenAborts ? withoutOutcomes(patch, request) : patch
         },
     )

@@ -17,7 +17,6 @@ import {
 } from '../../log/recovery/dump.ts'
 import type { OffsetRange } from '../../log/recovery/survey.ts'
 import { openLog } from '../../log/segmented-log.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
 import { type ClusterState, historyOf, type Topic } from '../../machines/cluster/state.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import { members } from '../../raft/membership.ts'
@@ -209,7 +208,7 @@ export class KeptCopySweeper {
     const topic = image.topics.byId(topicId)
     if (topic === undefined) {
       // Any other topic may be one that restored metadata has lost.
-      if (image.deletedTopics.has(topicId) || !isEnabled(image, 'incarnations')) await this.#remove(copy)
+      if (image.deletedTopics.has(topicId)) await this.#remove(copy)
       return
     }
     const partition = { topicId, index }

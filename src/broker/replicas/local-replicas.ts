@@ -87,8 +87,6 @@ export interface ReplicaOptions {
   readonly hasSnapshots?: boolean
   /** See `AcceptedLosses.check`. */
   readonly areVotersUncertain?: boolean
-  /** See `OpenOptions`. */
-  readonly diskOf?: (broker: number) => string
   readonly settings: TopicSettings
   /** Whether the log holds the changes of a replicated state machine. It is then trimmed only below an image. */
   readonly hasMachine: boolean
@@ -260,7 +258,6 @@ export class LocalReplicas {
         directory,
         log,
         voters: mayStartOver ? options.members : options.founders,
-        diskOf: options.diskOf,
         hasMachine,
         announcesEachCommit: options.announcesEachCommit ?? false,
         requiredFiles: standings.requiredFiles(directoryName),

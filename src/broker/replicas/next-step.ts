@@ -31,8 +31,6 @@ export interface Facts {
   /** The members that their own brokers have reported as lost. */
   readonly reportedLost: readonly number[]
   readonly isAlive: (broker: number) => boolean
-  /** Whether feature level 4 is in force. */
-  readonly hasIncarnations: boolean
   /** The broker that is known to lead the partition. */
   readonly leader: number | undefined
   /** Whether `orphans/` has a copy of the partition. */
@@ -115,7 +113,6 @@ export type LocalStep =
 
 /** A step that needs other brokers, so it may take long, be refused, and be repeated. */
 export type RemoteStep =
-  | { readonly type: 'finalizeLevel' }
   | { readonly type: 'reportLost'; readonly member: number; readonly onlyTo?: number }
   | { readonly type: 'replace'; readonly members: readonly number[] }
   | { readonly type: 'changeVoters'; readonly voters: readonly number[]; readonly revision: number }
@@ -152,8 +149,7 @@ export const isLocalStep = (step: Step): step is LocalStep => step.type in local
 export function nextStep(facts: Facts): Step {
   const forFiles = fileStep(facts)
   if (forFiles !== null) return forFiles
-  const wanted = quorumStep(facts)
-  const step: Step = wanted.type === 'wait' || facts.hasIncarnations ? wanted : { type: 'finalizeLevel' }
+  const step = quorumStep(facts)
   return isLocalStep(step) ? step : restoreStep(facts, step)
 }
 

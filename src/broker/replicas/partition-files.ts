@@ -6,7 +6,6 @@
 import { assert } from '../../base/assert.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
 import { brokerOf, formatMember, incarnationOf, memberOn } from '../../base/member.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
 import { type Placement, placementOf, type Topic } from '../../machines/cluster/state.ts'
 import { directoryOf, keyOf } from '../partitions/partition-table.ts'
 import type { Orphan } from '../storage/data-directory.ts'
@@ -153,11 +152,11 @@ export class PartitionFiles {
     const placement = this.placement
     assert(placement?.members.includes(member) !== true, `${subject} has been released`)
     assert(placement === null || incarnationOf(member) <= placement.revision, `${subject} was placed before`)
-    const { image, dataDirectory } = this.#context
-    // Without incarnations, a partition that moves away and back has the same member again.
-    if (placement !== null && isEnabled(image, 'incarnations'))
+    const { dataDirectory } = this.#context
+    if (placement !== null) {
       await dataDirectory.standings.change(this.directoryOf(member), { type: 'released' })
-    if (placement !== null) await this.#keepIfUnchecked(member)
+      await this.#keepIfUnchecked(member)
+    }
     await this.#context.directories.delete(this.directoryOf(member))
     this.stored = this.stored.filter((other) => other !== member)
   }

@@ -8,7 +8,6 @@ import { DiskHung, Faulted, FileHeld, OutOfResources, Refused, UpgradeRequired }
 import { brokerOf, incarnationOf } from '../../base/member.ts'
 import type { Timer } from '../../io/world.ts'
 import { SegmentDamaged } from '../../log/segment/segment.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
 import { historyOf } from '../../machines/cluster/state.ts'
 import { epochAfterRepair } from '../../raft/epochs.ts'
 import { isVoter } from '../../raft/membership.ts'
@@ -220,7 +219,7 @@ export class PartitionRunner {
   }
 
   #facts(): Facts {
-    const { nodeId, image, isAlive, leaders } = this.#context
+    const { nodeId, isAlive, leaders } = this.#context
     return {
       broker: nodeId,
       placement: this.files.placement,
@@ -228,7 +227,6 @@ export class PartitionRunner {
       replica: this.#unusable ?? this.#openReplica(),
       reportedLost: this.#reportedLost,
       isAlive,
-      hasIncarnations: isEnabled(image, 'incarnations'),
       leader: leaders.leaderOf(this.topicId, this.index),
       hasOrphan: this.files.orphans.length > 0,
       isRetired: (member) => this.files.isRetired(member),

@@ -175,7 +175,8 @@ export class Reconciler {
     }
     this.#pruneRetired()
     for (const topic of image.topics.all()) void this.#enqueue(topic.name, () => this.#open(topic))
-    await Promise.all([this.#runAll(), ...this.#underWay.values()])
+    const runs = [...this.#runners.values()].flatMap((runner) => runner.run() ?? [])
+    await Promise.all([...runs, ...this.#underWay.values()])
     this.#phase = 'running'
     if (!this.#context.scope.isCancelled) this.#options.replicas.freeWalLeftovers()
   }
@@ -212,10 +213,6 @@ export class Reconciler {
       leaders.delete(topic.id)
       for (const machines of this.#machines.values()) await machines.forgetTopic?.(topic)
     })
-  }
-
-  levelChanged(): void {
-    void this.#runAll()
   }
 
   peerConnected(broker: number): void {
@@ -310,10 +307,6 @@ export class Reconciler {
       const isPlacedHere = topic.placements[index]?.includes(this.#options.nodeId) === true
       return (isPlacedHere ? this.#runnerOf(topic.id, index) : this.#runners.get(topic.id, index)) ?? []
     })
-  }
-
-  async #runAll(): Promise<void> {
-    await Promise.all([...this.#runners.values()].flatMap((runner) => runner.run() ?? []))
   }
 
   #runnerOf(topicId: string, index: number): PartitionRunner {

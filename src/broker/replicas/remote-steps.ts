@@ -18,8 +18,6 @@ export interface ControllerRequests {
   execute(
     command: Extract<ClusterCommand, { type: 'replaceMembers' | 'finishPlacement' | 'reassignPartition' }>,
   ): Promise<unknown>
-  /** Finalizes feature level 4, if `isNeeded` still holds with a current image. */
-  finalizeLevel(isNeeded: () => boolean): Promise<void>
 }
 
 export interface RemoteStepsOptions {
@@ -81,7 +79,6 @@ export class RemoteSteps {
     subject: StepSubject,
   ): Promise<void> {
     if (step.type === 'joinPlacement') return await this.#joinPlacement(step.target, subject)
-    if (step.type === 'finalizeLevel') return await this.#options.controller.finalizeLevel(subject.isDue)
     if (step.type === 'reportLost') return await this.#reportLost(step, subject)
     const { replica } = subject
     assert(replica !== undefined, 'a leader is open')

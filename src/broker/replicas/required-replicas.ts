@@ -22,7 +22,7 @@ export function requiredReplicas(
 ): number {
   const { revision, members, givenUp = [] } = historyOf(topic, index)
   const { from = members.map(brokerOf), to = from } = topic.reassignments.get(index) ?? {}
-  // Below feature level 4 every revision is 0, and no reassignment is carried out.
+  // A reassignment that began below feature level 4 may still have revision 0, which says nothing about the log.
   const isApplied = revision > 0 && logRevision >= revision
   const awaited = givenUp.filter((member) => !isApplied || members.includes(member)).map(brokerOf)
   // A recovery by release 0.8 or earlier has marked only the lost brokers.

@@ -4,7 +4,6 @@ import { Refused } from '../../base/errors.ts'
 import { releaseVersion } from '../../base/version.ts'
 import { lazyModule } from '../../io/lazy-module.ts'
 import { TaskScope } from '../../io/task-scope.ts'
-import { checkEnabled, isEnabled } from '../../machines/cluster/features.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import type { BrokerStorage } from '../../protocol/apis/describe-storage.ts'
 import type { BrokerVitals } from '../../protocol/apis/describe-vitals.ts'
@@ -85,7 +84,6 @@ export class BrokerReports implements ClusterReports {
     }
     broker.calls.serve(reportCalls.counters, counters)
     broker.calls.serve(reportCalls.load, async () => ({ logBytes: await this.#logBytes(), ...counters() }))
-    broker.calls.serve(reportCalls.lags, ({ ageMsMax }) => this.#localLags(ageMsMax))
     broker.calls.serve(reportCalls.lagsAndJobs, async ({ ageMsMax }) => {
       const [lags, dueJobs] = await Promise.all([this.#localLags(ageMsMax), this.#localDueJobs(ageMsMax)])
       return { ...lags, dueJobs }
@@ -94,10 +92,9 @@ export class BrokerReports implements ClusterReports {
     broker.calls.serve(reportCalls.loadHistory, async () => await (await this.#startedSampler()).load())
     broker.calls.serve(reportCalls.lagHistory, async (query) => (await this.#startedSampler()).lags(query))
     broker.calls.serve(jobCalls.list, ({ groupId, topicIds }) => listJobs(broker, groupId, topicIds))
-    const deliveries = async ({ groupId, topicIds }: { groupId: string; topicIds: readonly string[] }) =>
-      (await loadDeliveryReport()).deliveryReport(broker, groupId, topicIds)
-    broker.calls.serve(reportCalls.deliveries, deliveries)
-    broker.calls.serve(reportCalls.deliveriesWithReasons, deliveries)
+    broker.calls.serve(reportCalls.deliveriesWithReasons, async ({ groupId, topicIds }) =>
+      (await loadDeliveryReport()).deliveryReport(broker, groupId, topicIds),
+    )
   }
 
   startSampling(): void {
@@ -113,7 +110,7 @@ export class BrokerReports implements ClusterReports {
   async version(nodeId: number): Promise<string | null> {
     const broker = this.#broker
     if (nodeId === broker.nodeId) return releaseVersion
-    if (!broker.isAlive(nodeId) || !isEnabled(broker.image, 'versionReports')) return null
+    if (!broker.isAlive(nodeId)) return null
     try {
       return (await broker.calls.call(nodeId, reportCalls.version, {})).version
     } catch (error) {
@@ -123,9 +120,7 @@ export class BrokerReports implements ClusterReports {
   }
 
   topics(topicIds: TopicIds): Promise<Gathered<TopicReport>> {
-    return isEnabled(this.#broker.image, 'tieredStorage')
-      ? gather(this.#broker, reportCalls.tieredTopics, { topicIds }, ({ topics }) => topics)
-      : gather(this.#broker, reportCalls.topics, { topicIds }, ({ topics }) => topics)
+    return gather(this.#broker, reportCalls.tieredTopics, { topicIds }, ({ topics }) => topics)
   }
 
   groups(topicIds: TopicIds, groupId: string | null = null): Promise<Gathered<GroupReport>> {
@@ -161,7 +156,6 @@ export class BrokerReports implements ClusterReports {
 
   async nextJobs(groupId: string, topicIds: readonly string[]): Promise<JobList> {
     const { image, calls, coordinators } = this.#broker
-    checkEnabled(image, 'jobLists', 'a list of jobs')
     const topicId = image.topics.byName(groupsTopicName)?.id
     if (topicId === undefined) throw new Refused('COORDINATOR_NOT_AVAILABLE')
     const coordinator = { topicId, index: coordinators.partitionOf(groupId) }
@@ -169,30 +163,14 @@ export class BrokerReports implements ClusterReports {
   }
 
   deliveries(groupId: string, topicIds: readonly string[]): Promise<Gathered<DeliveryReport>> {
-    const { image, nodeId } = this.#broker
-    const request = { groupId, topicIds }
-    if (isEnabled(image, 'leases'))
-      return gather(this.#broker, reportCalls.deliveriesWithReasons, request, (report) => [report])
-    const skipped = isEnabled(image, 'deliveryReports')
-      ? []
-      : [...image.brokers.keys()].filter((id) => id !== nodeId)
-    return gather(
-      this.#broker,
-      reportCalls.deliveries,
-      request,
-      ({ partitions, failures }) => [
-        {
-          partitions,
-          failures: failures.map((failure) => ({ ...failure, reason: null })),
-        },
-      ],
-      skipped,
-    )
+    return gather(this.#broker, reportCalls.deliveriesWithReasons, { groupId, topicIds }, (report) => [
+      report,
+    ])
   }
 
   async #startedSampler(): Promise<HistorySampler> {
     const { HistorySampler } = await loadSampler()
-    this.#sampler ??= new HistorySampler(this.#broker, this, this.#scope)
+    this.#sampler ??= new HistorySampler(this.#broker, this.#scope)
     return this.#sampler
   }
 

@@ -41,7 +41,7 @@ export async function localLags(broker: Broker): Promise<LagReport> {
   return { groups: await lagsOf(broker, groups()), coordinated }
 }
 
-export async function lagsOf(broker: Broker, groups: Iterable<GroupReport>): Promise<GroupLag[]> {
+async function lagsOf(broker: Broker, groups: Iterable<GroupReport>): Promise<GroupLag[]> {
   const offsets = new LeaderOffsets(broker)
   const lags: GroupLag[] = []
   const sizeOf = ({ topics }: GroupReport) =>

@@ -1,13 +1,11 @@
 /** Samples the load and the lag of the whole cluster, and keeps the last hour in memory (docs/internals/services.md). */
 import { messageOf } from '../../base/errors.ts'
 import type { TaskScope } from '../../io/task-scope.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
 import { reportCalls } from '../../protocol/peer/report-calls.ts'
 import type { Broker } from '../broker.ts'
 import { groupsTopicName } from '../partitions/internal-topics.ts'
-import type { ClusterReports, Gathered, GroupLag, LoadCounters } from '../status.ts'
+import type { Gathered, GroupLag, LoadCounters } from '../status.ts'
 import { gather } from './gather.ts'
-import { lagsOf } from './group-lags.ts'
 import { historyMs, sampleIntervalMs } from './history-window.ts'
 import { LagHistory } from './lag-history.ts'
 import { LoadHistory, type Reading, readingIntervalMsMin } from './load-history.ts'
@@ -21,15 +19,13 @@ const recentMs = 120_000
 
 interface ClusterLags {
   readonly groups: readonly GroupLag[]
-  /** Absent below feature level 6. */
-  readonly dueJobs?: readonly GroupLag[]
+  readonly dueJobs: readonly GroupLag[]
   /** False if groups may be missing, or be listed twice, as during a failover. */
   readonly isExact: boolean
 }
 
 export class HistorySampler {
   readonly #broker: Broker
-  readonly #reports: Pick<ClusterReports, 'groups' | 'loads'>
   readonly #hour = new LoadHistory(historyMs)
   readonly #recent = new LoadHistory(recentMs)
   readonly #lags = new LagHistory()
@@ -38,9 +34,8 @@ export class HistorySampler {
   #readAtMs = Number.NEGATIVE_INFINITY
 
   /** Starts sampling in the background, which continues until `scope` is cancelled. */
-  constructor(broker: Broker, reports: Pick<ClusterReports, 'groups' | 'loads'>, scope: TaskScope) {
+  constructor(broker: Broker, scope: TaskScope) {
     this.#broker = broker
-    this.#reports = reports
     scope.repeat(async () => {
       const due = scope.sleep(sampleIntervalMs)
       await this.#sample().catch((error: unknown) => {
@@ -81,7 +76,7 @@ export class HistorySampler {
 
   async #sample(): Promise<void> {
     if (!keepsHistory(this.#broker)) return await this.#copyFromControllers()
-    const { reading, groups, dueJobs = [] } = await this.#read(sampleIntervalMs / 2)
+    const { reading, groups, dueJobs } = await this.#read(sampleIntervalMs / 2)
     this.#hour.add(reading)
     await this.#broker.loopBudget.nextTurn()
     this.#lags.add(reading.timeMs, groups)
@@ -120,22 +115,14 @@ export class HistorySampler {
   }
 
   #gatherLoads(): Promise<Gathered<LoadCounters>> {
-    return isEnabled(this.#broker.image, 'historyReports')
-      ? gather(this.#broker, reportCalls.counters, {}, (load, nodeId) => [{ ...load, nodeId }])
-      : this.#reports.loads()
+    return gather(this.#broker, reportCalls.counters, {}, (load, nodeId) => [{ ...load, nodeId }])
   }
 
   async #gatherLags(ageMsMax: number): Promise<ClusterLags> {
     const broker = this.#broker
     const partitions = broker.image.topics.byName(groupsTopicName)?.placements.length
-    if (partitions === undefined) return { groups: [], isExact: true }
-    if (!isEnabled(broker.image, 'historyReports')) {
-      const { items, unreported } = await this.#reports.groups(null)
-      return { groups: await lagsOf(broker, items), isExact: unreported.length === 0 }
-    }
-    const { items } = isEnabled(broker.image, 'jobLists')
-      ? await gather(broker, reportCalls.lagsAndJobs, { ageMsMax }, (report) => [report])
-      : await gather(broker, reportCalls.lags, { ageMsMax }, (report) => [{ ...report, dueJobs: [] }])
+    if (partitions === undefined) return { groups: [], dueJobs: [], isExact: true }
+    const { items } = await gather(broker, reportCalls.lagsAndJobs, { ageMsMax }, (report) => [report])
     const coordinated = items.flatMap((report) => report.coordinated)
     return {
       groups: items.flatMap(({ groups }) => groups),

@@ -1,6 +1,5 @@
 /** Reads the history of the cluster from a broker that samples it (docs/internals/services.md). */
 import { Refused } from '../../base/errors.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
 import type { PeerCall } from '../../protocol/peer/peer-call.ts'
 import { reportCalls } from '../../protocol/peer/report-calls.ts'
 import type { Broker } from '../broker.ts'
@@ -10,12 +9,11 @@ export type LoadHistoryReport = ReturnType<typeof reportCalls.loadHistory.decode
 
 /**
  * Whether a broker samples the cluster itself. Only the controllers do, because a sample is a call to every broker. The
- * others fall back to it below feature level 6, and while they are connected to no controller.
+ * others fall back to it while they are connected to no controller.
  */
 export function keepsHistory(broker: Broker): boolean {
-  const { image, controllers, nodeId } = broker
-  if (controllers.includes(nodeId) || !isEnabled(image, 'sharedHistory')) return true
-  return !controllers.some((id) => broker.isAlive(id))
+  const { controllers, nodeId } = broker
+  return controllers.includes(nodeId) || !controllers.some((id) => broker.isAlive(id))
 }
 
 const orNull = (value: number): number | null => (Number.isNaN(value) ? null : value)

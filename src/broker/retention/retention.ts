@@ -23,7 +23,6 @@ import {
   retentionStart,
   segmentsOfBothTiers,
 } from '../../log/retention.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
 import type { AgreedClock } from '../clocks/agreed-clock.ts'
@@ -338,8 +337,7 @@ export class Retention extends BackgroundLoop {
   }
 
   #cleanProducers({ replica }: Partition): Promise<void> {
-    const mayRewrite = isEnabled(this.#options.image, 'partialProducerSnapshots')
-    return replica.maintenance.cleanProducers(mayRewrite ? replica.highWatermark : 0)
+    return replica.maintenance.cleanProducers(replica.highWatermark)
   }
 }
 

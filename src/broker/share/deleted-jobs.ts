@@ -7,7 +7,6 @@
 
 import { Alarm } from '../../io/alarm.ts'
 import { TaskScope } from '../../io/task-scope.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { startCalls } from '../../protocol/peer/start-calls.ts'
 import { askLeaders, type LeaderCaller } from '../cluster/ask-leaders.ts'
@@ -85,7 +84,7 @@ export class DeletedJobs {
   async #check(led: readonly Partition[]): Promise<Delivery[]> {
     const { image, shareGroups } = this.#options
     const groups = image.topics.byName(groupsTopicName)
-    if (groups === undefined || led.length === 0 || !isEnabled(image, 'startPositions')) return []
+    if (groups === undefined || led.length === 0) return []
     const partitions = led.map(({ topic, index }) => ({ topic: topic.name, topicId: topic.id, index }))
     const queries = groups.placements.map((_, index) => ({
       topicId: groups.id,

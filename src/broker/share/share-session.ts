@@ -50,7 +50,7 @@ export class ShareSession implements SessionKey {
   /** The session epoch that the next request must carry. */
   epoch = 1
   isClosed = false
-  /** Whether the member has asked for leases, and the cluster's feature level allows them. */
+  /** Whether the member has asked for leases. */
   hasLeases = false
   /** Whether the member has asked for read_committed, which applies unless its group sets a level. */
   prefersCommitted = false

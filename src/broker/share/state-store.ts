@@ -2,7 +2,6 @@
 
 import { Refused } from '../../base/errors.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
-import { checkEnabled, isEnabled } from '../../machines/cluster/features.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import type { NamedPartitionId, PartitionStart } from '../../machines/groups/modern/start-positions.ts'
 import type {
@@ -12,9 +11,7 @@ import type {
 } from '../../machines/share-state/commands.ts'
 import {
   emptyQueueState,
-  isEmptyLeaseState,
   noLeaderEpoch,
-  noLeases,
   noWaitingChanges,
   type QueueState,
   type SharePartitionId,
@@ -45,9 +42,6 @@ export interface WriteResult {
   readonly waitingMax: number
 }
 
-const levelUnknown = (): Refused =>
-  new Refused('UNSUPPORTED_VERSION', "the leader does not know the cluster's feature level yet")
-
 export class StateStore {
   readonly #limit: WaitingLimit
   readonly #options: StateStoreOptions
@@ -56,32 +50,16 @@ export class StateStore {
     this.#limit = limit
     this.#options = options
     const { calls, coordinators, partitions } = options
-    const open = (request: OpenShareState) =>
-      coordinators.forGroup(request.groupId).execute({ type: 'openShareState', ...request })
-    const write = async (request: WriteShareState): Promise<WriteResult> => {
+    calls.serve(shareCalls.openLeases, (request) =>
+      coordinators.forGroup(request.groupId).execute({ type: 'openShareState', ...request }),
+    )
+    calls.serve(shareCalls.writeLeases, async (request) => {
       await coordinators.forGroup(request.groupId).execute({ type: 'writeShareState', ...request })
       return { waitingMax: limit.partitionMaxAfter(request.waiting) }
-    }
-    calls.serve(shareCalls.openLeases, open)
-    calls.serve(shareCalls.writeLeases, write)
-    calls.serve(shareCalls.openQueue, async (request) => {
-      const opened = await open(request)
-      if (isEmptyLeaseState(opened.leases)) return opened
-      throw levelUnknown()
     })
-    calls.serve(shareCalls.writeQueue, (request) => write({ ...request, leases: noLeases }))
     calls.serve(shareCalls.readWaiting, (request) =>
       coordinators.forGroup(request.groupId).execute({ type: 'readWaitingRecords', ...request }),
     )
-    calls.serve(shareCalls.openState, async (request) => {
-      const opened = await open(request)
-      const { waitingCount, archiving, discarded, leases } = opened
-      if (waitingCount + archiving.length + discarded === 0 && isEmptyLeaseState(leases)) return opened
-      throw levelUnknown()
-    })
-    calls.serve(shareCalls.writeState, async (request) => {
-      await write({ ...request, ...emptyQueueState, baseVersion: 0, waiting: noWaitingChanges })
-    })
     calls.serve(shareCalls.leaderEpoch, async ({ topicId, index }) => {
       const replica = partitions.get(topicId, index)?.replica
       if (replica === undefined) throw new Refused('NOT_LEADER_OR_FOLLOWER')
@@ -92,13 +70,9 @@ export class StateStore {
 
   /** @throws Refused GROUP_ID_NOT_FOUND; others while the coordinator is unavailable */
   async open(request: OpenShareState): Promise<LoadedState> {
-    const { calls, image } = this.#options
+    const { calls } = this.#options
     const coordinator = this.#coordinatorOf(request)
-    if (!isEnabled(image, 'jobQueues'))
-      return { ...(await calls.callLeader(coordinator, shareCalls.openState, request)), ...emptyQueueState }
-    const opened = isEnabled(image, 'leases')
-      ? await calls.callLeader(coordinator, shareCalls.openLeases, request)
-      : { ...(await calls.callLeader(coordinator, shareCalls.openQueue, request)), leases: noLeases }
+    const opened = await calls.callLeader(coordinator, shareCalls.openLeases, request)
     let waiting = WaitingRecords.none
     while (waiting.size < opened.waitingCount) {
       const read = { ...request, stateEpoch: opened.stateEpoch, fromOffset: waiting.endOffset }
@@ -115,24 +89,18 @@ export class StateStore {
    * @throws Refused FENCED_STATE_EPOCH; others while the coordinator is unavailable
    */
   async write(request: WriteShareState): Promise<WriteResult> {
-    const { calls, image } = this.#options
-    const coordinator = this.#coordinatorOf(request)
-    if (isEnabled(image, 'jobQueues')) {
-      const { waitingMax } = isEnabled(image, 'leases')
-        ? await calls.callLeader(coordinator, shareCalls.writeLeases, request)
-        : await calls.callLeader(coordinator, shareCalls.writeQueue, request)
-      return { waitingMax: Math.min(waitingMax, this.#limit.partitionMaxAfter(request.waiting)) }
-    }
-    // A leader can read a delayed record before it learns of the level at which its predecessor accepted it.
-    if (request.waiting.added.length > 0) checkEnabled(image, 'jobQueues', 'a delayed record')
-    await calls.callLeader(coordinator, shareCalls.writeState, request)
-    return { waitingMax: Infinity }
+    const { calls } = this.#options
+    const { waitingMax } = await calls.callLeader(
+      this.#coordinatorOf(request),
+      shareCalls.writeLeases,
+      request,
+    )
+    return { waitingMax: Math.min(waitingMax, this.#limit.partitionMaxAfter(request.waiting)) }
   }
 
   /** The partition as it was when the group subscribed; null if that is not stored. @throws Refused */
   async startOf(id: NamedPartitionId & { readonly groupId: string }): Promise<PartitionStart | null> {
-    const { calls, image } = this.#options
-    if (!isEnabled(image, 'startPositions')) return null
+    const { calls } = this.#options
     return (await calls.callLeader(this.#coordinatorOf(id), startCalls.position, id)).starts[0] ?? null
   }
 

@@ -5,7 +5,6 @@ import { zeroUuid } from '../../base/uuid.ts'
 import { deadLetterConfigOf, type ShareConfig, type ShareOffsetReset } from '../../config/group-settings.ts'
 import { TaskScope } from '../../io/task-scope.ts'
 import { withTimeout } from '../../io/waiting.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
 import type { ClusterState, Topic } from '../../machines/cluster/state.ts'
 import type { ShareHeartbeatCommand } from '../../machines/groups/modern/commands.ts'
 import { checkSubscription, joinEpoch, subscriptionOf } from '../../machines/groups/modern/member.ts'
@@ -79,7 +78,7 @@ export class Subscriptions {
    */
   async beforeHeartbeat(heartbeat: ShareHeartbeatCommand, askedReset: AskedReset): Promise<void> {
     const { groupId, memberId, memberEpoch, topics } = heartbeat
-    if (memberEpoch < joinEpoch || !isEnabled(this.#options.image, 'startPositions')) return
+    if (memberEpoch < joinEpoch) return
     const subscription = topics === null ? null : subscriptionOf(topics, '')
     if (subscription !== null) checkSubscription(subscription)
     const member = this.#groupOf(groupId)?.members.get(memberId)
@@ -123,7 +122,6 @@ export class Subscriptions {
     askedReset: AskedReset = () => '',
   ): Promise<void> {
     const { image, clock, coordinators } = this.#options
-    if (!isEnabled(image, 'startPositions')) return
     const stored = this.#groupOf(groupId)?.startPositions
     const names = [...topics].filter((topic) => {
       const position = stored?.get(topic)

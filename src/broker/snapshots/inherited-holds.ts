@@ -4,15 +4,17 @@
  */
 import { initialPartitionsConfig } from '../../config/topic-table.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
+import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import { seriesLabel } from '../../protocol/snapshot-series.ts'
+import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { DiskSpace } from '../storage/disk-space.ts'
 import { diskFull } from '../storage/space-plan.ts'
 import { canWriteCatalog, readInventory, writeCatalog } from './catalog-record.ts'
-import { type Asker, askForSeries } from './saved-series.ts'
 import { findSeries, partitionSeriesMax, type Series, withSeries } from './series.ts'
 import type { SettledLog } from './settled-log.ts'
 
-export interface InheritanceOptions extends Asker {
+export interface InheritanceOptions {
+  readonly calls: Pick<PeerCalls, 'callLeader'>
   readonly space: Pick<DiskSpace, 'allowance'>
 }
 
@@ -31,7 +33,8 @@ export async function inheritHolds(options: InheritanceOptions, log: SettledLog)
   const { topic, index } = log.partition
   const byLabel = new Map<string, Series>()
   for (let lower = 0; lower < index; lower++) {
-    const { series } = await askForSeries(options, { topicId: topic.id, index: lower })
+    const id = { topicId: topic.id, index: lower }
+    const { series } = await options.calls.callLeader(id, peerCalls.savedSeries, id)
     for (const one of series)
       if (!byLabel.get(seriesLabel(one))?.keepsHistory) byLabel.set(seriesLabel(one), one)
   }

@@ -6,7 +6,6 @@
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { isTiered } from '../../config/tiered-configs.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { isSnapshotsTopic, topicOfSnapshots } from '../../protocol/snapshot-format.ts'
 import { lostHoldsName } from '../../protocol/snapshot-series.ts'
@@ -34,7 +33,7 @@ export function lostHoldsBatch(): Buffer {
 /** Whether a topic stores holds that have no other copy. A tiered topic gets its holds back from the object store. */
 export function hasOnlyCopyOfHolds(image: Readonly<ClusterState>, topic: string): boolean {
   const owner = isSnapshotsTopic(topic) ? image.topics.byName(topicOfSnapshots(topic)) : undefined
-  return owner !== undefined && !isTiered(owner.configs) && isEnabled(image, 'snapshotNames')
+  return owner !== undefined && !isTiered(owner.configs)
 }
 
 /**

@@ -8,12 +8,11 @@ import type { BrokerEvent } from '../../base/event.ts'
 import { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
-import { UnsupportedCall } from '../../peers/unsupported-call.ts'
+import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import { recoveryGapOffsets, snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 import { skipOffsets } from '../../replica/restore-manifest.ts'
 import type { PartitionId, PeerCalls } from '../cluster/peer-calls.ts'
 import type { Partition } from '../partitions/partition.ts'
-import { askForSeries } from './saved-series.ts'
 import { newestOffsetOf } from './series.ts'
 
 export interface LostOffsetsOptions {
@@ -78,11 +77,10 @@ export class LostOffsets {
     const endMs = clock.monotonic() + waitMsMax
     while (id !== null && !partition.isClosed && clock.monotonic() < endMs) {
       try {
-        const { series } = await askForSeries(this.#options, id, callTimeoutMs)
+        const { series } = await this.#options.calls.callLeader(id, peerCalls.savedSeries, id, callTimeoutMs)
         await partition.replica.confirmLeadership()
         return this.maybeSkip(partition, newestOffsetOf(series))
       } catch (error) {
-        if (error instanceof UnsupportedCall) return
         if (!(error instanceof Refused)) throw error
         await this.#scope.sleep(retryMs)
       }

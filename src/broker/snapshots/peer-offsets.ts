@@ -48,7 +48,6 @@ export class PeerOffsets {
     this.#options = options
     const { calls } = options
     calls.serve(peerCalls.partitionOffsets, async (id) => offsetsOf(await this.#confirmed(id)))
-    calls.serve(peerCalls.logStart, ({ offset, ...id }) => this.#advanceHere(id, offset, null))
     calls.serve(peerCalls.fencedLogStart, ({ offset, fence, ...id }) => this.#advanceHere(id, offset, fence))
     calls.serve(peerCalls.fenceTrims, ({ newestSnapshot, ...id }) => this.#fenceHere(id, newestSnapshot))
     calls.serve(peerCalls.replicaLogStart, async ({ topicId, index, epoch }) => {
@@ -70,14 +69,11 @@ export class PeerOffsets {
 
   /**
    * Advances the log start of a partition to `offset`, at most to the last stable offset. Resolves with the log start.
-   * @param fence null below the feature level at which snapshots can be discarded
    * @throws Refused as above
    */
-  async advanceLogStart(id: PartitionId, offset: number, fence: TrimFence | null = null): Promise<number> {
+  async advanceLogStart(id: PartitionId, offset: number, fence: TrimFence): Promise<number> {
     const { calls } = this.#options
-    const { logStart } = await (fence === null
-      ? calls.callLeader(id, peerCalls.logStart, { ...id, offset })
-      : calls.callLeader(id, peerCalls.fencedLogStart, { ...id, offset, fence }))
+    const { logStart } = await calls.callLeader(id, peerCalls.fencedLogStart, { ...id, offset, fence })
     return logStart
   }
 
@@ -145,12 +141,11 @@ export class PeerOffsets {
     }
   }
 
-  #isLatest(partition: Partition, fence: TrimFence | null): boolean {
-    if (fence === null) return !this.#serials.has(partition)
+  #isLatest(partition: Partition, fence: TrimFence): boolean {
     return fence.epoch === partition.replica.epoch && fence.serial === this.#serials.get(partition)
   }
 
-  async #advanceHere(id: PartitionId, wanted: number, fence: TrimFence | null): Promise<PartitionOffsets> {
+  async #advanceHere(id: PartitionId, wanted: number, fence: TrimFence): Promise<PartitionOffsets> {
     const partition = await this.#confirmed(id)
     this.#options.lostOffsets.maybeSkip(partition, wanted)
     const offset = await this.#options.tieredSnapshots.limitLogStart(partition, wanted)

@@ -4,8 +4,11 @@ import { catalogLabel, type RemoteSnapshot } from '../../log/state/manifest.ts'
 import { isSameSeries, parseSeriesLabel, type SeriesId, seriesLabel } from '../../protocol/snapshot-series.ts'
 import type { SavedSnapshot } from '../../remote/upload/tiered-partition.ts'
 import { encodeCatalog } from './catalog-record.ts'
-import type { SavedSeries } from './saved-series.ts'
-import { emptyCatalog, findSeries, indexedId, type Series } from './series.ts'
+import { emptyCatalog, findSeries, indexedId, type Series, type SeriesCatalog } from './series.ts'
+
+interface SavedSeries extends Pick<SeriesCatalog, 'series' | 'indexedVersion' | 'retired'> {
+  readonly hasCatalog: boolean
+}
 
 /** Returns a series' label in the manifest. It is empty for `default/1`, as in the manifests of brokers without names. */
 export function remoteLabel(id: SeriesId): string {

@@ -7,7 +7,6 @@ import { Faulted, Refused } from '../../base/errors.ts'
 import type { TopicSettings } from '../../config/topic-settings.ts'
 import { BackgroundLoop } from '../../io/background-loop.ts'
 import { Semaphore } from '../../io/waiting.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import { isSnapshotsTopic } from '../../protocol/snapshot-format.ts'
 import { lostHoldsName } from '../../protocol/snapshot-series.ts'
@@ -187,10 +186,10 @@ export class SnapshotRetention extends BackgroundLoop {
       const id = { topicId: topic.id, index }
       const start = logStartOfSeries(series, settings, await this.#pins(topic, index, settings, onEvent))
       const fenced = await this.#fence(log, id, newestOffsetOf(series))
-      const isFirst = start > 0 && fenced?.logStart === 0
+      const isFirst = start > 0 && fenced.logStart === 0
       const hasInherited = isFirst && wasAdded(topic, index) && (await inheritHolds(this.#options, log))
       log.checkLeads()
-      logStart = await this.#options.offsets.advanceLogStart(id, hasInherited ? 0 : start, fenced?.fence)
+      logStart = await this.#options.offsets.advanceLogStart(id, hasInherited ? 0 : start, fenced.fence)
     }
     this.#trims.set(partition, { epoch, settings, series, logStart })
   }
@@ -241,8 +240,7 @@ export class SnapshotRetention extends BackgroundLoop {
     log: SettledLog,
     id: PartitionId,
     newestSnapshot: number,
-  ): Promise<{ fence: TrimFence; logStart: number } | null> {
-    if (!isEnabled(this.#options.image, 'snapshotUndo')) return null
+  ): Promise<{ fence: TrimFence; logStart: number }> {
     const fenced = await this.#options.offsets.fenceTrims(id, newestSnapshot)
     // A successor may have discarded a snapshot before the fence was issued.
     await log.partition.replica.confirmLeadership()

@@ -4,7 +4,6 @@
  */
 
 import { Faulted, Refused } from '../../base/errors.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import { reportCalls } from '../../protocol/peer/report-calls.ts'
 import { decodeDescription } from '../../protocol/snapshot-format.ts'
@@ -224,8 +223,7 @@ export class Snapshots {
   #withHold(catalog: SeriesCatalog, hold: SeriesHold, terms: UseTerms): SeriesCatalog {
     const held = withHold(catalog, hold, terms)
     // On a full disk, a hold that exists must not fail for the sake of a note.
-    const mayNote = isEnabled(this.#options.image, 'holdNotes') && canWriteCatalog(this.#options.space)
-    return mayNote ? withNotes(held, hold, terms) : held
+    return canWriteCatalog(this.#options.space) ? withNotes(held, hold, terms) : held
   }
 
   async #hold(

@@ -15,9 +15,7 @@ import {
   snapshotsMax,
   uploadedEnd,
 } from '../../log/state/manifest.ts'
-import { checkEnabled, isEnabled } from '../../machines/cluster/features.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
-import { UnsupportedCall } from '../../peers/unsupported-call.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import { chunkBytesMax, snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 import { type SeriesId, seriesLabel } from '../../protocol/snapshot-series.ts'
@@ -35,7 +33,6 @@ import type { DiskSpace } from '../storage/disk-space.ts'
 import { diskFull } from '../storage/space-plan.ts'
 import { decodeCatalog, peekInventory, readCatalog, readInventory, writeCatalog } from './catalog-record.ts'
 import { catalogUpload, lostSnapshots, remoteLabel, restorable, seriesOf } from './remote-series.ts'
-import { askForSeries } from './saved-series.ts'
 import { findSeries, newestOffsetOf, withSeries } from './series.ts'
 import { addToSeries } from './series-changes.ts'
 import { SettledLog } from './settled-log.ts'
@@ -62,16 +59,6 @@ export class TieredSnapshots implements SavedSnapshots {
   constructor(options: TieredSnapshotsOptions) {
     this.#options = options
     const { calls } = options
-    calls.serve(peerCalls.savedSnapshots, (id) =>
-      this.#asLeader(id, async (log) => {
-        const { indexed, at } = await peekInventory(log)
-        // This call returns only the indexed series. Its caller would therefore delete records before the snapshots of
-        // the other series are uploaded.
-        if (at !== Infinity)
-          throw new Refused('OFFSET_NOT_AVAILABLE', 'the caller has not seen the feature level yet')
-        return { snapshots: indexed.slice(-snapshotsMax), logStart: log.start }
-      }),
-    )
     calls.serve(peerCalls.savedSeries, (id) =>
       this.#asLeader(id, async (log) => {
         const { series, catalog, at } = await peekInventory(log)
@@ -107,8 +94,7 @@ export class TieredSnapshots implements SavedSnapshots {
   }
 
   areUploaded({ settings }: TieredPartition): boolean {
-    const isTiered = settings.keepsSnapshots && settings.remoteStorage === 'on'
-    return isTiered && isEnabled(this.#options.image, 'tieredSnapshots')
+    return settings.keepsSnapshots && settings.remoteStorage === 'on'
   }
 
   async of(partition: TieredPartition): Promise<SnapshotsToUpload> {
@@ -122,7 +108,7 @@ export class TieredSnapshots implements SavedSnapshots {
       })
       return { batches: [Buffer.from(records)], bytes: records.length, nextOffset }
     }
-    const saved = await askForSeries(this.#options, id)
+    const saved = await calls.callLeader(id, peerCalls.savedSeries, id)
     const { snapshotsKept, snapshotUndoMs } = partition.settings
     const count = snapshotUndoMs > 0 ? snapshotsMax : Math.min(snapshotsKept, snapshotsMax)
     const bySeries = new Map<string, SavedSnapshot[]>(
@@ -153,7 +139,8 @@ export class TieredSnapshots implements SavedSnapshots {
       this.#options.remoteTier?.maintain(partition)
       return offset
     }
-    const saved = await askForSeries(this.#options, this.#companionOf(partition))
+    const id = this.#companionOf(partition)
+    const saved = await this.#options.calls.callLeader(id, peerCalls.savedSeries, id)
     const lost = lostSnapshots(saved, partition.replica.log.manifest.snapshots)
     const series = [...saved.series, ...lost.map(seriesOf)]
     const labels = series.length === 0 ? [''] : series.map(remoteLabel)
@@ -165,24 +152,14 @@ export class TieredSnapshots implements SavedSnapshots {
     const id = this.#companionOf(partition)
     const { snapshots: all = [], start: logStart } = manifest
     if (all.some(({ series }) => series)) {
-      checkEnabled(this.#options.image, 'snapshotNames', 'restoring snapshots with names')
       const labelled = all.map((one) => ({ series: '', ...one }))
       const request = { ...id, snapshots: labelled, logStart, logEnd: uploadedEnd(manifest) }
       return (await this.#options.calls.callLeader(id, peerCalls.restoreSeries, request)).offset
     }
     // If records before the newest snapshot were never uploaded, no older one can be continued.
     const snapshots = all.some(({ offset }) => offset > uploadedEnd(manifest)) ? all.slice(-1) : all
-    try {
-      const request = { ...id, snapshots, logStart }
-      return (await this.#options.calls.callLeader(id, peerCalls.restoreSnapshots, request)).offset
-    } catch (error) {
-      if (!(error instanceof UnsupportedCall)) throw error
-      if (snapshots.length === 0 && logStart === 0) return 0
-      throw new Refused(
-        'INVALID_REQUEST',
-        'a broker runs a release that cannot restore snapshots: upgrade it, and restore again',
-      )
-    }
+    const request = { ...id, snapshots, logStart }
+    return (await this.#options.calls.callLeader(id, peerCalls.restoreSnapshots, request)).offset
   }
 
   /** @throws Refused if the topic was deleted, in which case its name may belong to a new one */

@@ -11,7 +11,6 @@
 import { type ErrorName, errorCode } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
 import type { Clock } from '../../io/world.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { epochBumpSince } from '../../machines/transactions/transitions.ts'
 import { recordsEpochOf, type TransactionPart } from '../../machines/transactions/verdicts.ts'
@@ -61,8 +60,7 @@ export class Markers {
       const records = { producerId: request.producerId, producerEpoch: recordsEpochOf(request) }
       for (const partition of request.partitions) this.checkNoEarlierOpen({ ...records, ...partition })
       const mayBeDelayed = from !== options.nodeId && request.transactionVersion < epochBumpSince
-      const needsConfirmation = mayBeDelayed && isEnabled(options.image, 'markerConfirmation')
-      const errors = await (needsConfirmation ? this.#writeConfirmed(request, from) : this.write(request))
+      const errors = await (mayBeDelayed ? this.#writeConfirmed(request, from) : this.write(request))
       return { errorCodes: errors.map(errorCode) }
     })
   }

@@ -57,13 +57,6 @@ export function serveTransactionInquiries({
     await searchLog(replica.log, replica.highWatermark, search)
     return { matches: search.matches }
   })
-
-  // Brokers below feature level 5 ask this instead, and only after a recovery.
-  calls.serve(peerCalls.preparedCommits, async ({ index }) => {
-    const { executor } = await coordinatorOf(index)
-    const listed = await executor.execute({ type: 'listTransactions', phases: ['PrepareCommit'] })
-    return { producerIds: listed.map(({ producerId }) => producerId) }
-  })
 }
 
 type PartTest = (transaction: Transaction, part: TransactionPart) => boolean

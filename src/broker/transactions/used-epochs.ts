@@ -8,7 +8,6 @@ import { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import type { Transaction } from '../../machines/transactions/state.ts'
-import { UnsupportedCall } from '../../peers/unsupported-call.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import { mayHaveSkippedSince } from '../../raft/epochs.ts'
 import type { Replica } from '../../replica/replica.ts'
@@ -95,8 +94,7 @@ export class UsedEpochs {
       return await this.#options.calls.call(broker, peerCalls.producerEpoch, { producerId })
     } catch (error) {
       if (!(error instanceof Refused)) throw error
-      // A broker of an earlier release cannot report epochs, so no partition is waited for during an upgrade.
-      return { epoch: -1, partitions: error instanceof UnsupportedCall ? Infinity : 0 }
+      return { epoch: -1, partitions: 0 }
     }
   }
 

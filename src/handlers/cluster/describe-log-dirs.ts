@@ -6,13 +6,12 @@ import type { Broker } from '../../broker/broker.ts'
 import type { Partition } from '../../broker/partitions/partition.ts'
 import { DescribeLogDirs } from '../../protocol/apis/describe-log-dirs.ts'
 import { handler } from '../handler.ts'
-import type { ClientSoftware } from '../request-context.ts'
 import { describeLogDirsAccess } from './access.ts'
 
 export const describeLogDirsHandler = handler(
   DescribeLogDirs,
   describeLogDirsAccess,
-  (request, { broker, software }) => {
+  (request, { broker }) => {
     const topics = new Map<string, Partition[]>()
     if (request.topics === null) {
       for (const { name, placements } of broker.image.topics.all()) {
@@ -25,15 +24,9 @@ export const describeLogDirsHandler = handler(
       }
     }
     const held = [...topics].filter(([, partitions]) => partitions.length > 0)
-    const wantsDiskBytes = request.wantsDiskBytes || expectsDiskBytes(software)
-    return { errorCode: 0, results: [describe(broker, held, wantsDiskBytes)] }
+    return { errorCode: 0, results: [describe(broker, held, request.wantsDiskBytes)] }
   },
 )
-
-/** lograft's 0.8 client expects the size of all files without asking, because 0.8 brokers report no other size. */
-function expectsDiskBytes({ name, version }: ClientSoftware): boolean {
-  return name === 'lograft' && version.startsWith('0.8.')
-}
 
 function here(broker: Broker, topic: string, indexes: Iterable<number>): Partition[] {
   const id = broker.image.topics.byName(topic)?.id

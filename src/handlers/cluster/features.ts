@@ -8,7 +8,6 @@
  */
 
 import type { FeatureLevels } from '../../broker/features/feature-levels.ts'
-import { featureLevels } from '../../machines/cluster/features.ts'
 import { levelFeatureName } from '../../protocol/apis/update-features.ts'
 
 export interface FeatureRange {
@@ -20,18 +19,11 @@ export interface FeatureRange {
 }
 
 export function featuresOf({ level, maxLevel }: Pick<FeatureLevels, 'level' | 'maxLevel'>): FeatureRange[] {
-  /** @param levels the level that each version needs, from version 1 on */
-  const following = (name: string, ...levels: number[]) => ({
-    name,
-    minVersion: 0,
-    maxVersion: levels.filter((needed) => maxLevel >= needed).length,
-    finalized: levels.filter((needed) => level >= needed).length,
-  })
   return [
-    following('group.version', featureLevels.consumerGroups),
+    { name: 'group.version', minVersion: 0, maxVersion: 1, finalized: 1 },
     { name: 'kraft.version', minVersion: 0, maxVersion: 0, finalized: 0 },
     { name: levelFeatureName, minVersion: 1, maxVersion: maxLevel, finalized: level },
-    following('share.version', featureLevels.shareGroups, featureLevels.jobQueues),
+    { name: 'share.version', minVersion: 0, maxVersion: 2, finalized: 2 },
     { name: 'transaction.version', minVersion: 2, maxVersion: 2, finalized: 2 },
   ]
 }

@@ -1,5 +1,5 @@
 /**
- * UpdateFeatures: finalizes the cluster's feature level. The other features follow from it, and no level can be
+ * UpdateFeatures: finalizes the cluster's feature level. The other features are fixed, and no level can be
  * lowered. If one update is refused, all are. @source Kafka's FeatureControlManager
  */
 import { Refused } from '../../base/errors.ts'
@@ -41,7 +41,4 @@ function checkUpdate(feature: string, level: number, features: readonly FeatureR
   // Scripts enable share groups with version 1. That succeeds, because version 2 changes nothing without a group config.
   if (feature === 'share.version' && level > 0 && level < finalized) return
   if (level < finalized) throw invalid(`The cluster is at level ${finalized}, and a level cannot be lowered.`)
-  if (level > finalized && feature !== levelFeatureName) {
-    throw invalid(`This feature follows ${levelFeatureName}: upgrade that instead.`)
-  }
 }

@@ -218,8 +218,8 @@ function alteredBroker(resource: Resource, broker: Broker, alteration: () => Alt
 
 async function alterGroup(broker: Broker, groupId: string, alteration: Alteration): Promise<void> {
   const { image, settings } = broker
-  // Check the feature level first, because the controller may run a release that does not know the command.
-  checkGroupConfigsEnabled(image, alteration.set, broker.features.level)
+  // Check the feature level first, because the controller may run a release that does not know the config.
+  checkGroupConfigsEnabled(image, alteration.set)
   checkGroupConfigs(settings, afterGroupRemovals(image, { groupId, ...alteration }).remaining, alteration.set)
   await checkDeadLetterTopic(broker, alteration.set.get(deadLetterTopicConfig)?.trim() ?? '')
   const groupsMax = settings.get('lograft.groups.max')

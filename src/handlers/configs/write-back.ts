@@ -5,7 +5,6 @@
 import { hasSnapshotPolicy } from '../../base/cleanup-policy.ts'
 import { groupConfigRows } from '../../config/group-settings.ts'
 import { levelOfValue } from '../../config/row.ts'
-import { featureLevels } from '../../machines/cluster/features.ts'
 import { levelOfConfig } from '../../machines/cluster/stored-configs.ts'
 import { type ConfigEntry, source } from './config-entries.ts'
 
@@ -45,7 +44,7 @@ export function withoutInherited(
 }
 
 function levelOfGroupConfig(name: string, value: string): number {
-  return Math.max(featureLevels.groupConfigs, levelOfValue(groupConfigRows.get(name) ?? {}, value))
+  return levelOfValue(groupConfigRows.get(name) ?? {}, value)
 }
 
 /** Returns a topic's own configs as far as they decide what it inherits once it has been `given` a cleanup policy. */

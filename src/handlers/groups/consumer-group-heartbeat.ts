@@ -4,7 +4,6 @@ import { Refused } from '../../base/errors.ts'
 import { shortUuid, uuidOf } from '../../base/uuid.ts'
 import { listItems } from '../../config/values.ts'
 import { compilePattern } from '../../io/patterns.ts'
-import { checkEnabled } from '../../machines/cluster/features.ts'
 import { joinEpoch, staticLeaveEpoch } from '../../machines/groups/modern/member.ts'
 import { ConsumerGroupHeartbeat } from '../../protocol/apis/consumer-group-heartbeat.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
@@ -23,7 +22,6 @@ export const consumerGroupHeartbeatHandler = handler(
   (request, context) =>
     respondToHeartbeat(context, request, async () => {
       const { broker } = context
-      checkEnabled(broker.image, 'consumerGroups', 'group.protocol=consumer', broker.features.level)
       validate(request, context)
       const {
         groupId,

@@ -1,6 +1,5 @@
 /** ConsumerGroupDescribe and ShareGroupDescribe. A group of a different type is not found. */
 import type { Broker } from '../../broker/broker.ts'
-import { checkEnabled } from '../../machines/cluster/features.ts'
 import { withTopicNames } from '../../machines/groups/modern/embedded-protocol.ts'
 import type { ModernGroupType } from '../../machines/groups/modern/group.ts'
 import { type ModernMember, ownedBy } from '../../machines/groups/modern/member.ts'
@@ -46,10 +45,9 @@ async function describeGroups<Row>(
   context: RequestContext,
   rowOf: (member: ModernMember) => Row,
 ) {
-  const { image, features, coordinators } = context.broker
+  const { coordinators } = context.broker
   const groups = await describeParts(request.groupIds, String, context, async (groupId) => {
     try {
-      checkEnabled(image, `${groupType}Groups`, `a ${groupType} group`, features.level)
       checkGroupId(groupId)
       const group = await coordinators
         .forGroup(groupId)

@@ -1,11 +1,8 @@
-/** ShareGroupHeartbeat: the membership protocol of share groups. @source KIP-932 */
-import { checkEnabled } from '../../machines/cluster/features.ts'
 import { everyPartition } from '../../machines/groups/assignors/share.ts'
 import { joinEpoch, leaveEpoch } from '../../machines/groups/modern/member.ts'
 import { onTopic } from '../../protocol/acl.ts'
 import { ShareGroupHeartbeat } from '../../protocol/apis/share-group-heartbeat.ts'
 import { handler } from '../handler.ts'
-import type { ClientSoftware } from '../request-context.ts'
 import { checkNotBlank, checkRequest, identityOf, respondToHeartbeat } from './member-heartbeat.ts'
 import { shareGroupHeartbeatAccess } from './modern-access.ts'
 
@@ -17,9 +14,8 @@ export const shareGroupHeartbeatHandler = handler(
   shareGroupHeartbeatAccess,
   (request, context) =>
     respondToHeartbeat(context, request, async () => {
-      const { image, features, subscriptions } = context.broker
+      const { subscriptions } = context.broker
       const { groupId, memberId, memberEpoch, rackId, subscribedTopicNames: topics, offsetReset } = request
-      checkEnabled(image, 'shareGroups', 'a share group', features.level)
       checkNotBlank({ MemberId: memberId, GroupId: groupId, RackId: rackId })
       checkRequest(
         memberId.length <= memberIdLengthMax,
@@ -41,8 +37,7 @@ export const shareGroupHeartbeatHandler = handler(
         memberEpoch,
         rackId,
         topics,
-        assignor:
-          request.wantsEveryPartition || expectsEveryPartition(context.software) ? everyPartition : null,
+        assignor: request.wantsEveryPartition ? everyPartition : null,
         ...identityOf(context),
         canDefer: false,
       } as const
@@ -60,8 +55,3 @@ export const shareGroupHeartbeatHandler = handler(
       return command
     }),
 )
-
-/** lograft's 0.6 client expects all partitions without asking, because 0.6 brokers gave every member all partitions. */
-function expectsEveryPartition({ name, version }: ClientSoftware): boolean {
-  return name === 'lograft' && version.startsWith('0.6.')
-}

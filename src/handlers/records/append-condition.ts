@@ -3,7 +3,6 @@ import { Refused } from '../../base/errors.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { AppendResult, Partition } from '../../broker/partitions/partition.ts'
 import { ProducerPause } from '../../broker/partitions/producer-pause.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
 import type { ConditionalProduce } from '../../protocol/apis/conditional-produce.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import { type Turn, takeTurn } from './append-turns.ts'
@@ -51,8 +50,7 @@ export class AppendCondition {
 
   constructor(request: Request, broker: Broker) {
     const { keyHashes, producerKeyHashes } = request
-    const isUsable = ({ length }: readonly number[]) =>
-      length > 0 && length <= keysMax && isEnabled(broker.image, 'keyConflicts')
+    const isUsable = ({ length }: readonly number[]) => length > 0 && length <= keysMax
     this.#request = request
     this.#broker = broker
     const passes = { append: isUsable(keyHashes), producer: isUsable(producerKeyHashes) }

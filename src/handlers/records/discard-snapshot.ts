@@ -3,7 +3,6 @@ import { Refused } from '../../base/errors.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { PartitionId } from '../../broker/cluster/peer-calls.ts'
 import type { Partition } from '../../broker/partitions/partition.ts'
-import { checkEnabled } from '../../machines/cluster/features.ts'
 import { DiscardSnapshot } from '../../protocol/apis/discard-snapshot.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import { snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
@@ -20,7 +19,6 @@ export const discardSnapshotHandler = handler(DiscardSnapshot, discardSnapshotAc
 )
 
 async function discard(request: RequestOf<typeof DiscardSnapshot>, broker: Broker) {
-  checkEnabled(broker.image, 'snapshotUndo', 'discarding a snapshot')
   await broker.snapshots.discard(findCompanion(broker, request), request)
   return noError
 }

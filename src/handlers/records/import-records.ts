@@ -5,7 +5,6 @@ import type { Broker } from '../../broker/broker.ts'
 import { isInternalTopic } from '../../broker/partitions/internal-topics.ts'
 import type { Partition } from '../../broker/partitions/partition.ts'
 import { withTimeout } from '../../io/waiting.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
 import { ImportRecords, importedMarkersMax, importedOffsetsMax } from '../../protocol/apis/import-records.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
@@ -66,8 +65,7 @@ async function importInto(broker: Broker, partition: Partition, part: Import, de
   }
   if (sumOf(part.hidden, ({ from, end }) => Math.abs(end - from)) > importedMarkersMax)
     throw new Refused('INVALID_REQUEST', `an import may have at most ${importedMarkersMax} hidden offsets`)
-  const allowsDelays = isEnabled(broker.image, 'jobQueues')
-  const verdict = await broker.validator.validateImport(partition, part.records[0] ?? noBatches, allowsDelays)
+  const verdict = await broker.validator.validateImport(partition, part.records[0] ?? noBatches)
   if ('code' in verdict) throw new Refused(verdict.code, verdict.detail)
   const batches = fillGaps(verdict.records, expectedEnd, endOffset, part.hidden)
   const complete = async (): Promise<void> => {

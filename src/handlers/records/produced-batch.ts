@@ -16,7 +16,6 @@ import { isClosedToClients } from '../../broker/partitions/internal-topics.ts'
 import type { AppendResult, Partition } from '../../broker/partitions/partition.ts'
 import type { OrderedBatch, RetryOrder } from '../../broker/partitions/retry-order.ts'
 import { WaitList } from '../../io/waiting.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import { batchHeaderSize, crc, producerSequence } from '../../records/batch.ts'
 import type { ProduceCircumstances, RecordError, ValidBatch } from '../../records/produce-rules.ts'
@@ -92,9 +91,8 @@ export class ProducedBatch implements OrderedBatch {
   static start(batches: readonly ProducedBatch[]): void {
     const [first] = batches
     if (first === undefined) return
-    const { broker, version, arrivedMs, producerClockLagMs } = first.#terms.context
-    const allowsDelays = isEnabled(broker.image, 'jobQueues')
-    const request = { version, nowMs: arrivedMs, allowsDelays, producerClockLagMs }
+    const { version, arrivedMs, producerClockLagMs } = first.#terms.context
+    const request = { version, nowMs: arrivedMs, producerClockLagMs }
     let validated: { batch: ProducedBatch; admission: BatchAdmission }[] | null = []
     const onValidated = (batch: ProducedBatch, admission: BatchAdmission): void => {
       if (validated === null) batch.#admit(admission)

@@ -1,7 +1,6 @@
 /** DescribeSnapshots and AlterSnapshots: the series of a partition's snapshots. */
 import { Refused } from '../../base/errors.ts'
 import type { Broker } from '../../broker/broker.ts'
-import { checkEnabled } from '../../machines/cluster/features.ts'
 import { AlterSnapshots, snapshotActions } from '../../protocol/apis/alter-snapshots.ts'
 import { DescribeSnapshots } from '../../protocol/apis/describe-snapshots.ts'
 import type { RequestOf } from '../../protocol/notation.ts'
@@ -15,7 +14,6 @@ type AlterRequest = RequestOf<typeof AlterSnapshots>
 
 /** The catalog stores fingerprints and upload ids, and has to fit into one record. */
 const idBytesMax = 64
-const subject = 'a snapshot with a name or a version'
 
 export const describeSnapshotsHandler = handler(
   DescribeSnapshots,
@@ -23,7 +21,6 @@ export const describeSnapshotsHandler = handler(
   (request, { broker }) =>
     catchRefused(
       async () => {
-        checkEnabled(broker.image, 'snapshotNames', subject)
         return { ...noError, ...(await broker.snapshots.describe(findCompanion(broker, request))) }
       },
       (error) => ({ ...error, indexedVersion: -1, series: [], retired: [], stalled: [] }),
@@ -43,7 +40,6 @@ export const alterSnapshotsHandler = handler(
 )
 
 async function alter(request: AlterRequest, broker: Broker): Promise<void> {
-  checkEnabled(broker.image, 'snapshotNames', subject)
   checkFields(request)
   const partition = findCompanion(broker, request)
   switch (request.action) {

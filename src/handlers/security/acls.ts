@@ -6,7 +6,7 @@
 import { errorCode } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
 import { groupBy } from '../../base/maps.ts'
-import { aclsPerRequestMax, checkAclsEnabled } from '../../machines/cluster/acls.ts'
+import { aclsPerRequestMax } from '../../machines/cluster/acls.ts'
 import { selectAcls } from '../../machines/security/acl-index.ts'
 import { type AclFilter, onCluster } from '../../protocol/acl.ts'
 import { type CodedAclFilter, decodeAcl, decodeAclFilter, encodeAcl } from '../../protocol/acl-codes.ts'
@@ -59,8 +59,6 @@ export const createAclsHandler = handler(
         return acl
       },
       async (acls) => {
-        // Check the feature level first, because the controller may run a release that does not know the command.
-        checkAclsEnabled(broker.image, broker.features.level)
         await broker.controller.createAcls(acls)
         return acls.map(() => noError)
       },
@@ -82,7 +80,6 @@ export const deleteAclsHandler = handler(
       request.filters,
       decodeAclFilter,
       async (filters) => {
-        checkAclsEnabled(broker.image, broker.features.level)
         const { matches } = await broker.controller.deleteAcls(filters)
         return matches.map(({ acls }) => ({
           ...noError,

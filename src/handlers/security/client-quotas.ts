@@ -1,7 +1,6 @@
 /** DescribeClientQuotas and AlterClientQuotas. */
 
 import { Refused } from '../../base/errors.ts'
-import { checkQuotasEnabled } from '../../machines/cluster/features.ts'
 import { entityKey, type QuotaEntity } from '../../machines/security/quota-entity.ts'
 import { quotaFilter } from '../../machines/security/quota-filter.ts'
 import { onCluster } from '../../protocol/acl.ts'
@@ -64,8 +63,6 @@ export const alterClientQuotasHandler = handler(
     const entries = await mapBounded(requested, ({ part: { entity, ops }, isRepeated }) =>
       catchRefused(
         async () => {
-          // Check the feature level first, because the controller may run a release that does not know the command.
-          checkQuotasEnabled(broker.image, broker.features.level)
           refuseRepeated(isRepeated, 'the entity')
           await broker.controller.alterQuotas({ entity, ops, validateOnly: request.validateOnly })
           return { ...noError, entity }

@@ -18,7 +18,7 @@ export const shareAcknowledgeHandler = handler(
   (request, context) =>
     catchRefused<ResponseInput<typeof ShareAcknowledge>>(async () => {
       const { shareGroups } = context.broker
-      const member = sessionKeyOf(request, context)
+      const member = sessionKeyOf(request)
       if (request.shareSessionEpoch === shareSessionEpoch.open)
         throw new Refused('INVALID_SHARE_SESSION_EPOCH', 'only ShareFetch can open a share session')
       const requested = requestedPartitions(request, context)

@@ -3,7 +3,6 @@ import type { GroupExecutor } from '../../broker/groups/group-executor.ts'
 import { checkGroupId, coordinatorError } from '../groups/group-coordinator.ts'
 import type { RequestContext } from '../handler.ts'
 import { type ErrorFields, errorFields } from '../request-parts.ts'
-import { checkShareGroupsEnabled } from './share-request.ts'
 
 /** Calls `ask` with the coordinator of a share group. A refusal becomes the response that `onRefused` returns. */
 export async function askShareCoordinator<T>(
@@ -13,7 +12,6 @@ export async function askShareCoordinator<T>(
   onRefused: (error: ErrorFields) => T,
 ): Promise<T> {
   try {
-    checkShareGroupsEnabled(context)
     checkGroupId(groupId)
     return await ask(context.broker.coordinators.forGroup(groupId))
   } catch (error) {

@@ -7,7 +7,6 @@ import { Refused } from '../../base/errors.ts'
 import type { PartitionId } from '../../broker/cluster/peer-calls.ts'
 import { isQueueOf } from '../../broker/partitions/queue-limit.ts'
 import { partitionKey, type ShareSession } from '../../broker/share/share-session.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
 import { onTopic } from '../../protocol/acl.ts'
 import { shareSessionEpoch } from '../../protocol/apis/share-acknowledge.ts'
 import { ShareFetch, shareAcquireMode } from '../../protocol/apis/share-fetch.ts'
@@ -40,7 +39,7 @@ export const shareFetchHandler = handler(
 async function shareFetch(request: Request, context: RequestContext): Promise<Response> {
   const { shareGroups, world } = context.broker
   const deadlineMs = world.clock.monotonic() + request.maxWaitMs
-  const member = sessionKeyOf(request, context)
+  const member = sessionKeyOf(request)
   const requested = requestedPartitions(request, context)
   const acknowledging = requested.filter(({ batches }) => batches.length > 0)
   const claiming = requested.filter(({ claimed }) => claimed !== null)
@@ -157,7 +156,7 @@ function updateSession(
   { broker }: RequestContext,
 ): void {
   if (request.shareSessionEpoch !== shareSessionEpoch.open) session.advance(request.shareSessionEpoch)
-  session.hasLeases = request.wantsLeases && isEnabled(broker.image, 'leases')
+  session.hasLeases = request.wantsLeases
   session.prefersCommitted = request.prefersCommitted
   const { size } = session.partitions
   for (const id of added) session.add(id)

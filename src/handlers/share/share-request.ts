@@ -8,7 +8,6 @@ import type { Partition } from '../../broker/partitions/partition.ts'
 import { type AcknowledgementBatch, parseAcknowledgements } from '../../broker/share/acknowledgements.ts'
 import { type Delivery, noLocks } from '../../broker/share/delivery.ts'
 import { partitionKey, type SessionKey } from '../../broker/share/share-session.ts'
-import { checkEnabled } from '../../machines/cluster/features.ts'
 import { onTopic } from '../../protocol/acl.ts'
 import type { ShareAcknowledge } from '../../protocol/apis/share-acknowledge.ts'
 import { standbyRefusal } from '../../protocol/migrations.ts'
@@ -40,14 +39,8 @@ const memberIdLengthMax = 36
  */
 const heldRecordsMax = 50_000
 
-/** @throws Refused UNSUPPORTED_VERSION */
-export function checkShareGroupsEnabled({ broker }: RequestContext): void {
-  checkEnabled(broker.image, 'shareGroups', 'a share group', broker.features.level)
-}
-
-/** @throws Refused UNSUPPORTED_VERSION, INVALID_REQUEST */
-export function sessionKeyOf({ groupId, memberId }: ShareRequest, context: RequestContext): SessionKey {
-  checkShareGroupsEnabled(context)
+/** @throws Refused INVALID_REQUEST */
+export function sessionKeyOf({ groupId, memberId }: ShareRequest): SessionKey {
   if (groupId === null) throw new Refused('INVALID_REQUEST', 'the group id is null')
   if (memberId === null || memberId === '' || memberId.length > memberIdLengthMax)
     throw new Refused('INVALID_REQUEST', `the member id must have 1 to ${memberIdLengthMax} characters`)

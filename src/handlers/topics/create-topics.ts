@@ -8,7 +8,6 @@ import { defaultTopic, reservedNameRefusal } from '../../broker/controller/new-t
 import { hasMachine } from '../../broker/partitions/internal-topics.ts'
 import { entriesPerConfigList } from '../../config/request-entries.ts'
 import { topicConfigOf } from '../../config/topic-settings.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
 import { CreateTopics } from '../../protocol/apis/create-topics.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { describeTopic } from '../configs/config-entries.ts'
@@ -117,6 +116,6 @@ function configsOf(broker: Broker, topic: RequestedTopic, defaults: TopicToCreat
   return withoutInherited('topic', described, configs, broker.image.finalizedLevel).set
 }
 
-function describeNewTopic({ settings, image }: Broker, configs: TopicToCreate['configs']) {
-  return describeTopic(settings, { configs, hasPromptDefault: isEnabled(image, 'promptRetention') }, null)
+function describeNewTopic({ settings }: Broker, configs: TopicToCreate['configs']) {
+  return describeTopic(settings, { configs, hasPromptDefault: true }, null)
 }

@@ -9,7 +9,7 @@
  *       truncate    int64 position: removes the control entries at and above it
  *       epochStart  int64 offset, int64 position, int32 epoch, int32 leader id
  *       voters      int64 offset, int64 position, int32 epoch, uint16 count, int32 each;
- *                   the same for the outgoing ones; uint16 count, a uuid for each disk (zero: unknown)
+ *                   the same for the outgoing ones; uint16 count, a uuid each, which is ignored and no longer written
  *       members     int64 offset, int64 position, int32 epoch, int32 revision, uint16 count, int64 each; the same
  *                   for the outgoing ones. It replaces `voters` where that lacks a revision or an incarnation
  *       logStart    int64 offset, int64 position, int32 epoch, int64 new start
@@ -23,7 +23,6 @@ import { Reader } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { UpgradeRequired } from '../../base/errors.ts'
 import { incarnationOf } from '../../base/member.ts'
-import { zeroUuid } from '../../base/uuid.ts'
 import { Writer } from '../../base/writer.ts'
 import type { Base, ControlEntry, PlacedControlEntry } from '../log.ts'
 import type { ManifestState } from './manifest.ts'
@@ -127,9 +126,9 @@ function writeList<T>(body: Writer, list: readonly T[], write: (one: T) => void)
   for (const one of list) write(one)
 }
 
-function writeVoters(body: Writer, { voters, outgoing, disks = [] }: VotersControlEntry): void {
+function writeVoters(body: Writer, { voters, outgoing }: VotersControlEntry): void {
   for (const ids of [voters, outgoing]) writeList(body, ids, (id) => body.int32(id))
-  writeList(body, disks, (disk) => body.uuid(disk === '' ? zeroUuid : disk))
+  body.uint16(0)
 }
 
 function writeMembers(body: Writer, { voters, outgoing, revision }: VotersControlEntry): void {
@@ -144,8 +143,8 @@ function readList<T>(body: Reader, field: string, read: (field: string) => T): T
 function readVoters(body: Reader): VotersControlEntry {
   const voters = readList(body, 'voters', (field) => body.int32(field))
   const outgoing = readList(body, 'outgoing voters', (field) => body.int32(field))
-  const disks = readList(body, 'disks', (field) => body.uuid(field)).map((id) => (id === zeroUuid ? '' : id))
-  return { kind: 'voters', voters, outgoing, revision: 0, ...(disks.length > 0 && { disks }) }
+  readList(body, 'disks', (field) => body.uuid(field))
+  return { kind: 'voters', voters, outgoing, revision: 0 }
 }
 
 function readMembers(body: Reader): VotersControlEntry {

@@ -7,7 +7,6 @@ import { checkAcl } from '../../protocol/check-acl.ts'
 import { aclBytes, aclKey, selectAcls } from '../security/acl-index.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand, ClusterReplies } from './commands.ts'
-import { featureLevels, isEnabled, levelTooLow } from './features.ts'
 import type { ClusterState } from './state.ts'
 
 /** The limits on ACLs, needed because every broker holds them all in memory, and each image contains them. */
@@ -33,18 +32,11 @@ export function checkNoAcls({ acls }: Pick<ClusterState, 'acls'>): void {
   )
 }
 
-/** @throws Refused UNSUPPORTED_VERSION */
-export function checkAclsEnabled(state: Readonly<ClusterState>, level: number): void {
-  if (!isEnabled(state, 'acls'))
-    throw new Refused('UNSUPPORTED_VERSION', levelTooLow('an ACL', featureLevels.acls, level))
-}
-
 /** Creates the ACLs atomically. An ACL that already exists is not an error. */
 export function createAcls(
   state: Readonly<ClusterState>,
   { acls }: Extract<ClusterCommand, { type: 'createAcls' }>,
 ): { changes: ClusterChange[]; reply: null } {
-  checkAclsEnabled(state, state.finalizedLevel)
   for (const acl of acls) checkAcl(acl)
   const added = distinctAcls(acls).filter((acl) => !state.acls.has(acl))
   if (state.acls.size + added.length > aclsMax || state.acls.bytes + bytesOf(added) > aclBytesMax) {

@@ -11,7 +11,7 @@ import { checkNoAcls } from './acls.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
 import { checkNamedControllers, namedControllers } from './controllers.ts'
-import { featureLevels, isEnabled } from './features.ts'
+import { isEnabled } from './features.ts'
 import { firstFreeProducerId } from './producer-id-ranges.ts'
 import { afterBrokerRemovals } from './protected-topics.ts'
 import { diskHistoryOf, registerDisk, replicasOn } from './replaced-disks.ts'
@@ -54,9 +54,10 @@ export function registerBroker(state: Readonly<ClusterState>, command: Command<'
   const changes: ClusterChange[] = []
   const clusterId = state.clusterId === '' ? freshClusterId : state.clusterId
   if (state.clusterId === '') {
-    const isRecorded = maxLevel >= featureLevels.discardedHistories
-    changes.push({ type: 'clusterFormed', clusterId, ...(isRecorded && { foundingLevel: maxLevel }) })
-    if (maxLevel >= featureLevels.finalizedLevels) changes.push({ type: 'levelFinalized', level: maxLevel })
+    changes.push(
+      { type: 'clusterFormed', clusterId, foundingLevel: maxLevel },
+      { type: 'levelFinalized', level: maxLevel },
+    )
   }
   const history = diskHistoryOf(state, isRevocable ? known : undefined)
   if (
@@ -135,8 +136,7 @@ const endpointsText = ({ endpoints = [] }: RegisteredBroker): string =>
  */
 function mayBeIncomplete(state: Readonly<ClusterState>, broker: RegisteredBroker): boolean {
   const { endpoints = [], hostName = '' } = broker
-  if (hostName !== '' && !isEnabled(state, 'hosts')) return true
-  if (broker.hasObjectStore === true && !isEnabled(state, 'tieredStorage')) return true
+  if ((hostName !== '' || broker.hasObjectStore === true) && !isEnabled(state, 'incarnations')) return true
   const isPlain = endpoints.length <= 1 && endpoints.every(({ protocol }) => protocol === 'PLAINTEXT')
   return !isPlain && !isEnabled(state, 'finalizedLevels')
 }

@@ -21,18 +21,12 @@ import { setControllers } from './controllers.ts'
 import { degradeBroker } from './degraded-brokers.ts'
 import { drainBroker } from './drains.ts'
 import { clusterEventOf } from './events.ts'
-import { checkQuotasEnabled, finalizeLevel } from './features.ts'
+import { finalizeLevel } from './features.ts'
 import { clusterFootprint } from './footprint.ts'
 import { alterGroupConfigs } from './group-configs.ts'
 import { clusterImage } from './image.ts'
 import { markWritten, promoteTopics, reportMigration } from './migrations.ts'
-import {
-  finishPlacement,
-  finishReassignment,
-  moveReplicas,
-  reassignPartition,
-  replaceMembers,
-} from './reassignments.ts'
+import { finishPlacement, moveReplicas, reassignPartition, replaceMembers } from './reassignments.ts'
 import { completeRollback, exchangeDisk } from './replaced-disks.ts'
 import { deleteScramCredential, setScramCredentials } from './scram.ts'
 import { type ClusterState, emptyClusterState } from './state.ts'
@@ -96,7 +90,6 @@ function outcome(state: Readonly<ClusterState>, command: ClusterCommand): Outcom
     case 'deleteScramCredential':
       return deleteScramCredential(state, command)
     case 'alterQuotas':
-      checkQuotasEnabled(state)
       return alterQuotas(state.quotas, command)
     case 'allocateProducerIds':
       return allocateProducerIds(state, command)
@@ -106,8 +99,6 @@ function outcome(state: Readonly<ClusterState>, command: ClusterCommand): Outcom
       return replaceMembers(state, command)
     case 'finishPlacement':
       return finishPlacement(state, command)
-    case 'finishReassignment':
-      return finishReassignment(state, command)
     case 'replaceDisk':
       return replaceDisk(state, command)
     case 'exchangeDisk':

@@ -47,13 +47,11 @@ const configChange = {
   validateOnly: bool,
 } as const
 
-/**
- * Names the configs that must be set only if they have no value yet. A controller of an older release ignores this
- * field, and so overwrites existing values.
- */
+/** Names the configs that must be set only if they have no value yet. */
 const ifAbsent = array(string).tag(0)
 const isGuarded = bool.tag(1)
 
+/** Kinds 9 and 10 belong to earlier releases, and are never used again. */
 const commands = changeCodec<ForwardedCommand>({
   registerBroker: {
     kind: 1,
@@ -174,12 +172,6 @@ const commands = changeCodec<ForwardedCommand>({
     toWire: same,
     fromWire: same,
   },
-  finishReassignment: {
-    kind: 9,
-    layout: layout({ topicId: uuid, index: int32, reassignmentId: int64 }, v0),
-    toWire: same,
-    fromWire: same,
-  },
   drainBroker: {
     kind: 40,
     layout: layout({ id: int32, isDraining: bool }, v0),
@@ -192,7 +184,6 @@ const commands = changeCodec<ForwardedCommand>({
     toWire: same,
     fromWire: same,
   },
-  retireBroker: { kind: 10, layout: layout({ id: int32 }, v0), toWire: same, fromWire: same },
   replaceDisk: {
     kind: 21,
     layout: layout({ id: int32, freshDiskId: uuid }, v0),
@@ -227,7 +218,7 @@ const commands = changeCodec<ForwardedCommand>({
 
 export type ForwardedCommand = Exclude<
   ClusterCommand,
-  { type: 'idle' | 'moveReplicas' | 'setControllers' | 'exchangeDisk' | 'completeRollback' }
+  { type: 'idle' | 'moveReplicas' | 'setControllers' | 'retireBroker' | 'exchangeDisk' | 'completeRollback' }
 >
 
 const keyBytes = 4
@@ -262,7 +253,6 @@ const replies = {
   reassignPartition: nothing,
   replaceMembers: nothing,
   finishPlacement: nothing,
-  finishReassignment: nothing,
   replaceDisk: layout(
     {
       diskEpoch: int32,
@@ -273,7 +263,6 @@ const replies = {
   ),
   drainBroker: nothing,
   degradeBroker: nothing,
-  retireBroker: nothing,
   finalizeLevel: nothing,
   reportMigration: nothing,
   promoteTopics: nothing,

@@ -100,7 +100,7 @@ export type ClusterCommand =
       readonly remove: readonly string[]
       /** Whether to remove every setting that `set` does not name, as AlterConfigs does. */
       readonly replace: boolean
-      /** Whether the sender may not know queues and snapshots (config-removals.ts). Older controllers ignore it. */
+      /** Whether the sender may not know queues and snapshots (config-removals.ts). */
       readonly isGuarded?: boolean
       readonly validateOnly: boolean
     }
@@ -154,13 +154,6 @@ export type ClusterCommand =
       readonly index: number
       readonly revision: number
     }
-  /** Sent instead of `finishPlacement` by a leader that runs the previous release. */
-  | {
-      readonly type: 'finishReassignment'
-      readonly topicId: string
-      readonly index: number
-      readonly reassignmentId: number
-    }
   | MoveReplicas
   | MigrationReport
   | Promotion
@@ -212,7 +205,6 @@ export type ClusterReplies = {
   reassignPartition: null
   replaceMembers: null
   finishPlacement: null
-  finishReassignment: null
   replaceDisk: {
     readonly diskEpoch: number
     readonly incarnation: number

@@ -5,7 +5,7 @@ export interface ConfigAlteration {
   readonly remove: readonly string[]
   /** Whether to remove every config that `set` does not name, as AlterConfigs does. */
   readonly replace: boolean
-  /** Whether the sender may not know queues and snapshots. Older controllers ignore it. */
+  /** Whether the sender may not know queues and snapshots. */
   readonly isGuarded?: boolean
 }
 
@@ -14,7 +14,6 @@ export interface RemainingConfigs {
   readonly remaining: Map<string, string>
   /** The protective configs among them that the alteration has asked to remove. */
   readonly spared: readonly string[]
-  readonly removed: readonly string[]
 }
 
 /** An omission never shows an intent, and a deletion does so only if its sender knows what the config protects. */
@@ -28,7 +27,6 @@ export function applyRemovals(
     (name) => !set.has(name) && (replace || remove.includes(name)),
   )
   const spared = replace || isGuarded === true ? unwanted.filter(isProtective) : []
-  const removed = unwanted.filter((name) => !spared.includes(name))
-  for (const name of removed) remaining.delete(name)
-  return { remaining, spared, removed }
+  for (const name of unwanted) if (!spared.includes(name)) remaining.delete(name)
+  return { remaining, spared }
 }

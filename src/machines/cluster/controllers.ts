@@ -1,7 +1,6 @@
 /** The setting `lograft.controllers`, the stored target for the voters of the metadata log (docs/internals/cluster.md). */
 import { Refused } from '../../base/errors.ts'
 import type { ClusterCommand } from './commands.ts'
-import { checkEnabled } from './features.ts'
 import type { ClusterState } from './state.ts'
 
 const setting = 'lograft.controllers'
@@ -19,7 +18,6 @@ export function checkNamedControllers(
 ): void {
   const value = configs.get(setting)
   if (value === undefined) return
-  checkEnabled(state, 'addedControllers', 'adding controllers')
   if (broker !== '')
     throw new Refused(
       'INVALID_CONFIG',
@@ -35,7 +33,6 @@ export function setControllers(
   state: Readonly<ClusterState>,
   { from, to }: Extract<ClusterCommand, { type: 'setControllers' }>,
 ) {
-  checkEnabled(state, 'addedControllers', 'changing the controllers')
   if (namedControllers(state).join() !== from.join())
     throw new Refused('INVALID_REQUEST', `setting '${setting}' has changed meanwhile`)
   const configs = new Map(state.brokerConfigs.get('')).set(setting, [...to].sort((a, b) => a - b).join())

@@ -7,7 +7,6 @@ import { hostOf } from '../../base/hosts.ts'
 import { degradationCauses } from '../../protocol/apis/describe-vitals.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
-import { checkEnabled } from './features.ts'
 import type { ClusterState, RegisteredBroker } from './state.ts'
 
 export type DegradationCause = (typeof degradationCauses)[number]
@@ -33,7 +32,6 @@ export function degradeBroker(
   state: Readonly<ClusterState>,
   { id, degradedBy, absent }: Extract<ClusterCommand, { type: 'degradeBroker' }>,
 ): { changes: ClusterChange[]; reply: null } {
-  checkEnabled(state, 'degradedBrokers', 'degrading a broker')
   const known = state.brokers.get(id)
   if (known === undefined) throw new Refused('BROKER_ID_NOT_REGISTERED', `broker ${id} is not registered`)
   const cause = degradationOf({ degradedBy })

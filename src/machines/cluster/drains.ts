@@ -3,7 +3,6 @@ import { Refused } from '../../base/errors.ts'
 import { countHosts } from '../../base/hosts.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
-import { checkEnabled } from './features.ts'
 import { type ClusterState, openBrokers } from './state.ts'
 
 export function drainBroker(
@@ -14,12 +13,11 @@ export function drainBroker(
   if (known === undefined) throw new Refused('BROKER_ID_NOT_REGISTERED', `broker ${id} is not registered`)
   if (isDraining === (known.isDraining ?? false)) return { changes: [], reply: null }
   if (isDraining) checkOthersSuffice(state, id)
-  checkEnabled(state, 'balancer', 'draining a broker')
   return { changes: [{ type: 'brokerRegistered', ...known, isDraining }], reply: null }
 }
 
 /** Refuses a drain that could never finish, or would keep an earlier one from finishing. @throws Refused */
-export function checkOthersSuffice(state: Readonly<ClusterState>, id: number): void {
+function checkOthersSuffice(state: Readonly<ClusterState>, id: number): void {
   const others = openBrokers(state).filter((broker) => broker.id !== id)
   if (others.length === 0)
     throw new Refused(

@@ -4,7 +4,7 @@ import { groupConfigRows, storedGroupConfig } from '../../config/group-settings.
 import { levelOfValue } from '../../config/row.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
-import { checkEnabled, levelTooLow } from './features.ts'
+import { levelTooLow } from './features.ts'
 import { afterGroupRemovals } from './protected-topics.ts'
 import type { ClusterState } from './state.ts'
 import { configsToSet } from './stored-configs.ts'
@@ -13,15 +13,14 @@ import { configsToSet } from './stored-configs.ts'
 export function checkGroupConfigsEnabled(
   state: Readonly<ClusterState>,
   configs: ReadonlyMap<string, string>,
-  level = state.finalizedLevel,
 ): void {
-  checkEnabled(state, 'groupConfigs', 'a group config', level)
+  const level = state.finalizedLevel
   for (const [name, value] of configs) {
     const row = groupConfigRows.get(name)
     if (row === undefined) continue
     // The value is parsed only if the level depends on it, so that a level that is too low is reported first.
     const needed = levelOfValue(row, row.valuesSince === undefined ? value : storedGroupConfig(name, value))
-    if (state.finalizedLevel < needed)
+    if (level < needed)
       throw new Refused('UNSUPPORTED_VERSION', levelTooLow(`the group config ${name}`, needed, level))
   }
 }

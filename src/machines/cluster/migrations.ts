@@ -4,7 +4,6 @@ import { copyStates, isLive, type TopicCopyState } from '../../protocol/migratio
 import type { ClusterChange } from './changes.ts'
 import type { MarkWritten, MigrationReport, Promotion } from './commands.ts'
 import type { MigrationRecord } from './copies.ts'
-import { checkEnabled } from './features.ts'
 import type { ClusterState } from './state.ts'
 
 interface Outcome {
@@ -12,13 +11,7 @@ interface Outcome {
   readonly reply: null
 }
 
-/** @throws Refused UNSUPPORTED_VERSION */
-export function checkCopiesEnabled(state: Readonly<ClusterState>): void {
-  checkEnabled(state, 'copies', 'a standby or a promotion')
-}
-
 export function reportMigration(state: Readonly<ClusterState>, report: MigrationReport): Outcome {
-  checkCopiesEnabled(state)
   const { copies } = state
   const { id, source, problems } = report
   const known = copies.migrations.get(id)
@@ -71,7 +64,6 @@ function mayResume(
 }
 
 export function promoteTopics(state: Readonly<ClusterState>, promotion: Promotion): Outcome {
-  checkCopiesEnabled(state)
   const { states, migrations } = state.copies
   const { isEverything, isUndo } = promotion
   const named = promotion.topics.filter((name) => states.has(name) || state.topics.byName(name) !== undefined)

@@ -9,7 +9,7 @@ import { sharingHost } from '../../base/hosts.ts'
 import { brokerOf, incarnationMax, memberOf, memberOn } from '../../base/member.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
-import { checkEnabled, isEnabled } from './features.ts'
+import { isEnabled } from './features.ts'
 import { checkReplicas } from './placement.ts'
 import {
   type ClusterState,
@@ -61,18 +61,6 @@ export function reassignPartition(
     return placed(command, { ...placement, reassignment }, true)
   }
 
-  if (!isEnabled(state, 'incarnations')) {
-    const started = {
-      type: 'reassignmentStarted',
-      topicId,
-      index,
-      id: state.nextReassignmentId,
-      from,
-      to,
-    } as const
-    const finished = { type: 'reassignmentFinished', topicId, index } as const
-    return { changes: isReordering(placement, to) ? [started, finished] : [started], reply: null }
-  }
   const { changes } = placed(command, reassigned(placement, { id: 0, from, to, isRepair: false }), true)
   const isChoice =
     replicas !== null && isEnabled(state, 'replicaGrowth') && endsGrowth(topic, index, replicas)
@@ -101,7 +89,6 @@ export function checkFactorKept(topic: Topic, index: number, replicas: readonly 
 
 /** Starts or redirects a move of the balancer. It never replaces an operator's reassignment. */
 export function moveReplicas(state: Readonly<ClusterState>, command: Command<'moveReplicas'>) {
-  checkEnabled(state, 'balancer', 'the balancer')
   const { to, reason } = command
   const ignored = { changes: [], reply: { isApplied: false } }
   const placement = findPlacement(state, command)
@@ -142,7 +129,6 @@ function reassigned(placement: Placement, reassignment: Reassignment): Placement
 
 /** Releases members, and places a new incarnation on each of their brokers. Ignores those that are released already. */
 export function replaceMembers(state: Readonly<ClusterState>, command: Command<'replaceMembers'>): Outcome {
-  checkEnabled(state, 'incarnations', 'replacing a replica')
   const placement = findPlacement(state, command)
   const isReplaced = (member: number): boolean => command.members.includes(member)
   if (placement?.members.some(isReplaced) !== true) return unchanged
@@ -159,22 +145,10 @@ export function replaceMembers(state: Readonly<ClusterState>, command: Command<'
 
 /** Finishes a reassignment, and releases the members outside its target. Ignores a late or repeated report. */
 export function finishPlacement(state: Readonly<ClusterState>, command: Command<'finishPlacement'>): Outcome {
-  checkEnabled(state, 'incarnations', 'finishing a reassignment')
   const placement = findPlacement(state, command)
   if (placement?.revision !== command.revision || placement.reassignment === null) return unchanged
   const finished = { revision: placement.revision, members: targetOf(placement), reassignment: null }
   return placed(command, finished, isOperators(placement.reassignment))
-}
-
-/** Finishes a reassignment below feature level 4. From level 4 on it is ignored: only `finishPlacement` counts. */
-export function finishReassignment(
-  state: Readonly<ClusterState>,
-  command: Command<'finishReassignment'>,
-): Outcome {
-  const { topicId, index, reassignmentId } = command
-  const current = findPlacement(state, command)?.reassignment
-  if (isEnabled(state, 'incarnations') || current?.id !== reassignmentId) return unchanged
-  return { changes: [{ type: 'reassignmentFinished', topicId, index }], reply: null }
 }
 
 /** The members that should vote, the preferred leader first. */

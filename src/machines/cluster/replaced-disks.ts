@@ -13,7 +13,6 @@
 import { brokerOf, incarnationOf, memberOf, memberOn } from '../../base/member.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
-import { checkEnabled } from './features.ts'
 import { isLost } from './placement.ts'
 import {
   type ClusterState,
@@ -93,7 +92,6 @@ export function registerDisk(
   disk: DiskVersion,
   history: Partial<DiskHistory> = {},
 ) {
-  checkEnabled(state, 'incarnations', 'replacing a disk')
   const known = state.brokers.get(id)
   const diskEpoch = Math.max(known?.diskEpoch ?? 0, disk.diskEpoch) + 2
   const incarnation = (known?.incarnation ?? 0) + 1

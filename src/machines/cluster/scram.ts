@@ -3,22 +3,12 @@ import { Refused } from '../../base/errors.ts'
 import { scramIterations } from '../../protocol/scram.ts'
 import type { ScramChange, ScramCredential } from '../security/scram-credentials.ts'
 import type { DeleteScramCredential, SetScramCredentials } from './commands.ts'
-import { featureLevels, isEnabled } from './features.ts'
 import type { ClusterState } from './state.ts'
 
 /** A limit is needed because every broker holds all credentials in memory, and the cluster's image contains them. */
 const credentialsPerMechanismMax = 100_000
 const userBytesMax = 1024
 const saltBytesMax = 1024
-
-/** @throws Refused UNSUPPORTED_VERSION */
-export function checkScramEnabled(state: Readonly<ClusterState>): void {
-  if (isEnabled(state, 'scramCredentials')) return
-  throw new Refused(
-    'UNSUPPORTED_VERSION',
-    `SCRAM requires feature level ${featureLevels.scramCredentials}: upgrade all brokers, then run \`lograft cluster upgrade\``,
-  )
-}
 
 /** @throws Refused UNACCEPTABLE_CREDENTIAL */
 export function checkScramUser(user: string): void {
@@ -39,7 +29,6 @@ export function setScramCredentials(
   state: Readonly<ClusterState>,
   { credentials, isInitial, freshDecoyKey }: SetScramCredentials,
 ): { changes: ScramChange[]; reply: { isApplied: boolean } } {
-  checkScramEnabled(state)
   const isFirst = state.scram.decoyKey.length === 0
   if (isInitial && !isFirst) return { changes: [], reply: { isApplied: false } }
   for (const credential of credentials) {

@@ -1,14 +1,13 @@
 /** Configs as the cluster stores them: checked, and in a form that every broker at its feature level can apply. */
 import { Refused } from '../../base/errors.ts'
 import { dynamicTuning, isKafkaTuning } from '../../config/kafka-settings.ts'
-import { retiredSettings } from '../../config/retired-settings.ts'
 import { levelOfValue, type Row } from '../../config/row.ts'
 import { isDynamicStore, parseScopedName } from '../../config/scoped-names.ts'
 import { checkForBroker, isSettingName } from '../../config/settings.ts'
 import { type SettingName, table, topicSettingDefaults } from '../../config/table.ts'
 import { topicConfigOf } from '../../config/topic-settings.ts'
 import { canonicalText, invalidSetting, parse } from '../../config/values.ts'
-import { featureLevels, isEnabled, levelTooLow } from './features.ts'
+import { levelTooLow } from './features.ts'
 import type { ClusterState } from './state.ts'
 
 /** @throws Refused INVALID_CONFIG */
@@ -18,15 +17,8 @@ export function storedTopicConfig(state: Readonly<ClusterState>, name: string, v
 
 /** @throws Refused INVALID_CONFIG; INVALID_REQUEST for a setting that cannot be changed at run time */
 export function storedBrokerConfig(state: Readonly<ClusterState>, name: string, value: string): string {
-  // Store a retired setting like any other, so that every broker it is meant for reports that it has no effect.
-  if (retiredSettings.has(name) || isKafkaTuning(name)) return atLevel(state, name, value)
-  if (isDynamicStore(name)) {
-    if (isEnabled(state, 'dynamicStores')) return value.trim()
-    throw invalidSetting(
-      name,
-      `cannot be changed yet; replace the file instead. ${levelTooLow('The change', featureLevels.dynamicStores, state.finalizedLevel)}`,
-    )
-  }
+  if (isKafkaTuning(name)) return atLevel(state, name, value)
+  if (isDynamicStore(name)) return value.trim()
   if (parseScopedName(name) !== null) {
     const dynamic =
       'only the location and type of a keystore or truststore can be changed, with the listener in lower case'

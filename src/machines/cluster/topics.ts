@@ -7,7 +7,7 @@ import { snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 import { topicNameFault } from '../../protocol/topic-name.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand, CreatedTopic } from './commands.ts'
-import { checkEnabled, isEnabled } from './features.ts'
+import { isEnabled } from './features.ts'
 import { checkAssignment, place } from './placement.ts'
 import { afterTopicRemovals } from './protected-topics.ts'
 import { keepsSnapshots, snapshotsTopicCreated } from './snapshots-topics.ts'
@@ -115,9 +115,8 @@ export function deleteTopic(
 ): Outcome<{ name: string }> {
   const topic = state.topics.byId(command.id)
   if (topic === undefined) throw new Refused('UNKNOWN_TOPIC_ID', `there is no topic ${command.id}`)
-  const epochFloor = isEnabled(state, 'epochFloors') ? (command.epochFloor ?? 0) : 0
   const changes = withSnapshots(state, topic).map(
-    ({ id }): ClusterChange => ({ type: 'topicDeleted', id, epochFloor }),
+    ({ id }): ClusterChange => ({ type: 'topicDeleted', id, epochFloor: command.epochFloor ?? 0 }),
   )
   return { changes, reply: { name: topic.name } }
 }
@@ -126,7 +125,6 @@ export function discardTieredTopic(
   state: Readonly<ClusterState>,
   { id }: Command<'discardTieredTopic'>,
 ): Outcome<null> {
-  checkEnabled(state, 'discardedHistories', 'discarding a history')
   const isKnown = state.formerlyTiered.has(id) || state.topics.byId(id) !== undefined
   return { changes: isKnown ? [] : [{ type: 'tieredTopicDiscarded', id }], reply: null }
 }
@@ -181,7 +179,7 @@ export function createPartitions(
     })
   const changes = topics.map(({ id }): ClusterChange => ({ type: 'partitionsAdded', id, placements }))
   const isRecorded = Number(topic.configs.get(initialPartitionsConfig)) > 0
-  if (keepsSnapshots(topic.configs) && isEnabled(state, 'snapshotNames') && !isRecorded)
+  if (keepsSnapshots(topic.configs) && !isRecorded)
     changes.unshift({
       type: 'topicConfigsChanged',
       id: topic.id,

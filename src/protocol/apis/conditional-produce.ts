@@ -12,7 +12,7 @@ export interface TurnRequest {
   readonly pausesProducers: boolean
 }
 
-/** What a table adds to the condition. Only brokers that support feature level 8 check it. */
+/** What a table adds to the condition. */
 export interface StateCondition {
   /** A leader epoch whose log had the records that the writer has read. The error is POSITION_OUT_OF_RANGE if some are lost. */
   readonly lastEpoch: number
@@ -23,7 +23,7 @@ export interface StateCondition {
    * of other keys.
    */
   readonly keyHashes: readonly number[]
-  /** The same for the records of ordinary producers. A leader below level 9 ignores it, and reports a conflict. */
+  /** The same for the records of ordinary producers. */
   readonly producerKeyHashes: readonly number[]
 }
 

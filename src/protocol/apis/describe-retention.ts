@@ -86,7 +86,7 @@ export const DescribeRetention = api({
         isUploadFailing: bool.or(false).tag(3),
         /** For how long this leader's attempts have failed. */
         uploadFailingMs: int64.or(-1).tag(4),
-        /** The partition as a whole. Releases below feature level 6 send none. */
+        /** The partition as a whole. */
         outlook: struct({
           /** When the oldest record was appended; -1: there is none. */
           oldestAppendMs: int64,

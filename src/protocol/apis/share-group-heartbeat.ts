@@ -19,10 +19,7 @@ export const ShareGroupHeartbeat = api({
     subscribedTopicNames: array(string).nullable.or(null),
     /** lograft's own field in a join: 'earliest' or 'latest' replaces share.auto.offset.reset for these topics. */
     offsetReset: string.or('').tag(10_000),
-    /**
-     * A lograft extension: the member asks to be assigned all partitions of its topics. The member repeats this field
-     * in every heartbeat, because a group coordinator that runs lograft 0.6 does not store the field.
-     */
+    /** A lograft extension, repeated in every heartbeat: the member asks to be assigned all partitions of its topics. */
     wantsEveryPartition: bool.or(false).tag(10_001),
     /** lograft's own field in a join: the group starts at the earliest record, unless a start was chosen for it. */
     prefersEarliest: bool.or(false).tag(10_002),

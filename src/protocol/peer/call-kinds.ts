@@ -52,7 +52,7 @@ const transactionInquiry = {
   response: { matches: array(bool) },
 }
 
-/** Kinds 7, 8, 41, 43 and 82 belong to earlier releases, and are never used again. */
+/** Kinds 7, 8, 20, 22, 32, 41, 43, 68, 69, 82, 96, 113, 116 and 121 to 123 belong to earlier releases, and are never used again. */
 export const peerCalls = {
   /** To all brokers: the partitions that the sender leads and serves. */
   leaders: peerCall({
@@ -87,11 +87,6 @@ export const peerCalls = {
   /** To all brokers, before a feature level is finalized: register the supported level again. */
   registerLevel: peerCall({ kind: 30, timeoutMs: 10_000, request: {} }),
 
-  /**
-   * Takes the place of `registerLevel` when no operator has asked for the level. A broker with
-   * lograft.upgrade.auto.finalize=false refuses.
-   */
-  consentToLevel: peerCall({ kind: 32, timeoutMs: 10_000, request: {} }),
   /** To all brokers, before a feature level is finalized: make older releases refuse the data directory. */
   fenceLevel: peerCall({ kind: 31, timeoutMs: 10_000, request: { level: int16 } }),
 
@@ -183,7 +178,7 @@ export const peerCalls = {
         brokers: array(peerAddress),
         diskId: uuid,
         diskEpoch: int32,
-        /** Always empty. Like `mayReplace` and 'replaced', it belongs to the disk replacement of feature level 3. */
+        /** Always empty. Like `mayReplace` and 'replaced', it is unused, but part of the released layout. */
         lostReplicas: array(partition),
       },
     }),
@@ -303,14 +298,6 @@ export const peerCalls = {
     response: { isCurrent: bool },
   }),
 
-  /** To the leader of a partition of the transactions' topic: the producers whose commit it is completing. */
-  preparedCommits: peerCall({
-    kind: 96,
-    timeoutMs: 3000,
-    request: { index: int32 },
-    response: { producerIds: array(int64) },
-  }),
-
   /** To a transaction coordinator: whether it is going to send the markers of these transactions. */
   runningTransactions: peerCall({ kind: 97, timeoutMs: 3000, ...transactionInquiry }),
   /** To a transaction coordinator: whether it has committed these transactions. It reads its log for that. */
@@ -332,14 +319,6 @@ export const peerCalls = {
     response: { endOffset: int64 },
   }),
 
-  /** To the leader of a partition: advance the log start offset, at most to the high watermark. */
-  logStart: peerCall({
-    kind: 20,
-    timeoutMs: 10_000,
-    request: { ...partition, offset: int64 },
-    response: { logStart: int64, highWatermark: int64 },
-  }),
-
   /** To the leader of a partition with snapshots: invalidate all earlier fences. The log start includes pending trims. */
   fenceTrims: peerCall({
     kind: 167,
@@ -356,7 +335,7 @@ export const peerCalls = {
     response: { logStart: int64 },
   }),
 
-  /** Like `logStart`, but it is refused unless the fence is the latest. */
+  /** To the leader of a partition: advance the log start offset, at most to the high watermark. It needs the latest fence. */
   fencedLogStart: peerCall({
     kind: 168,
     timeoutMs: 10_000,
@@ -364,14 +343,17 @@ export const peerCalls = {
     response: { logStart: int64 },
   }),
 
-  /** To the leader of a partition that holds snapshots: the newest ones, oldest first, and its log start offset. */
-  savedSnapshots: peerCall({
-    kind: 22,
+  /** To the leader of a partition that holds snapshots: all its series, and its log start offset. */
+  savedSeries: peerCall({
+    kind: 210,
     timeoutMs: 10_000,
     request: partition,
     response: {
-      snapshots: array(struct({ ...snapshot, uploadId: string, firstChunk: int64, at: int64 })),
+      series: array(seriesFields),
+      indexedVersion: int64,
+      hasCatalog: bool,
       logStart: int64,
+      retired: array(string),
     },
   }),
 
@@ -391,21 +373,7 @@ export const peerCalls = {
     response: { offset: int64 },
   }),
 
-  /** Like `savedSnapshots`, for all series. It needs feature level 8. */
-  savedSeries: peerCall({
-    kind: 210,
-    timeoutMs: 10_000,
-    request: partition,
-    response: {
-      series: array(seriesFields),
-      indexedVersion: int64,
-      hasCatalog: bool,
-      logStart: int64,
-      retired: array(string),
-    },
-  }),
-
-  /** Like `restoreSnapshots`, for a manifest with series whose records end at `logEnd`. It needs feature level 8. */
+  /** Like `restoreSnapshots`, for a manifest with series whose records end at `logEnd`. */
   restoreSeries: peerCall({
     kind: 211,
     timeoutMs: 10_000,

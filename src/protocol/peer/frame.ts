@@ -20,9 +20,6 @@ export const prefixBytes = 16
  */
 export const peerVersions = [4, 4] as const
 
-/** The feature level from which a connection that nothing depends on is pinged only rarely (peers/peer-watch.ts). */
-export const quietConnectionsLevel = 6
-
 export const frameKinds = {
   hello: 1,
   welcome: 2,

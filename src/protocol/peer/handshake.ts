@@ -28,16 +28,13 @@ export const connectionKinds = { control: 0, data: 1, forwarded: 2, admission: 3
 /** In `hello.to` of an admission connection: whichever broker has this address. */
 export const anyNode = -1
 
-/**
- * The feature level of the sender's cluster, and the highest that the sender supports. Releases below level 3
- * send neither: for them both equal the highest version of this protocol that they support.
- */
+/** The feature level of the sender's cluster, and the highest that the sender supports. */
 const levels = { level: int16.tag(0), maxLevel: int16.tag(1) } as const
 
-/** See `BrokerIdentity` in peers/handshake.ts. Releases below level 3 send none of them. */
+/** See `BrokerIdentity` in peers/handshake.ts. */
 const standing = { diskEpoch: int32.tag(3), recoveries: int32.tag(4), recoveryId: string.tag(5) } as const
 
-/** Identifies the sender's process (peers/peer-runs.ts). Releases below level 5 send none. */
+/** Identifies the sender's process (peers/peer-runs.ts). */
 const runId = string.tag(6)
 
 export const hello = layout(
@@ -76,7 +73,7 @@ export const welcome = layout(
     frameBytesMax: int32,
     nonce: bytes,
     ...levels,
-    /** Earlier releases treat a forwarded connection as invalid bytes. */
+    /** Always true. Release 0.10 forwards nothing without it. */
     acceptsForwarded: bool.tag(2),
     ...standing,
     runId,
@@ -89,7 +86,6 @@ export const proof = layout({ proof: bytes }, { ...allVersions, name: 'proof' })
 /** Has no details: an unknown broker must not learn what this one knows. */
 export const refusal = layout({ reason: int8 }, { ...allVersions, name: 'refusal' })
 
-/** The last two are sent only to a broker that has a run id, because earlier releases do not know them. */
 export const refusalReasons = {
   version: 1,
   cluster: 2,

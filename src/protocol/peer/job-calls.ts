@@ -1,7 +1,7 @@
 /**
- * The calls by which a coordinator counts the jobs of its share groups. They change nothing, and exist from feature
- * level 5 on. Each query is for the leader of a partition. A result has the position of its query in `at`, and is
- * missing if the receiver does not lead that partition.
+ * The calls by which a coordinator counts the jobs of its share groups. They change nothing. Each query is for the
+ * leader of a partition. A result has the position of its query in `at`, and is missing if the receiver does not lead
+ * that partition.
  */
 import { array, bool, int32, int64, string, uuid } from '../notation.ts'
 import { peerCall } from './peer-call.ts'
@@ -40,7 +40,7 @@ export const jobCalls = {
     },
   }),
 
-  /** Like `backlog`, but lists the first jobs that are ready and the delayed ones that are due first. Needs level 6. */
+  /** Like `backlog`, but lists the first jobs that are ready and the delayed ones that are due first. */
   nextJobs: peerCall({
     kind: 160,
     timeoutMs,
@@ -55,7 +55,7 @@ export const jobCalls = {
     },
   }),
 
-  /** To the coordinator of a share group: its next jobs in these topics. Needs level 6. */
+  /** To the coordinator of a share group: its next jobs in these topics. */
   list: peerCall({
     kind: 161,
     timeoutMs: 3 * timeoutMs,

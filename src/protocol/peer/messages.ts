@@ -47,8 +47,8 @@ export const names = section('names', {
   names: array({
     replica: uint16,
     name: string,
-    fromIncarnation: int32.since(3),
-    toIncarnation: int32.since(3),
+    fromIncarnation: int32,
+    toIncarnation: int32,
   }),
 })
 
@@ -57,10 +57,11 @@ const membership = {
   /** Brokers. */
   voters: array(int32).or([]),
   outgoing: array(int32).or([]),
+  /** Unused, but part of the released layout. */
   disks: array(string).or([]),
   /** Of `voters`, then of `outgoing`; empty when all are 0. */
-  incarnations: array(int32).since(3).or([]).ignorable,
-  revision: int32.since(3).or(0),
+  incarnations: array(int32).or([]),
+  revision: int32.or(0),
 } as const
 
 export const voteRequests = messages('voteRequests', {
@@ -76,8 +77,8 @@ export const voteReplies = messages('voteReplies', {
   epoch: int32,
   preVote: bool,
   granted: bool,
-  isInDoubt: bool.since(4).or(false).ignorable,
-  hasNoLog: bool.since(4).or(false).ignorable,
+  isInDoubt: bool.or(false),
+  hasNoLog: bool.or(false),
 })
 export const appendRequests = messages('appendRequests', {
   epoch: int32,
@@ -96,13 +97,13 @@ export const appendRequests = messages('appendRequests', {
     /** The new log start offset, if this entry advances that offset. */
     logStart: int64.or(-1),
     /** A change to the list of the log's objects in tiered storage, if any (log/state/manifest-format.ts). */
-    manifest: bytes.since(3),
+    manifest: bytes,
     ...membership,
   }),
   /** How many bytes of the frame's payload are the batches of this request. */
   batchesBytes: int32,
   /** When the leader has appended these batches, by its segments. */
-  appendTimes: array({ endOffset: int64, appendedMs: float64 }).since(2).or([]).ignorable,
+  appendTimes: array({ endOffset: int64, appendedMs: float64 }).or([]),
 })
 export const appendReplies = messages('appendReplies', {
   type: constant('appendReply'),
@@ -149,7 +150,7 @@ export const installRequests = messages('installRequests', {
   start: int64,
   membership: struct({ position: int64, ...membership }),
   /** Empty unless the partition is tiered (log/state/manifest-format.ts). */
-  manifest: bytes.since(3),
+  manifest: bytes,
   size: int64,
   crc: uint32,
   at: int64,

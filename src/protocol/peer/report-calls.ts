@@ -37,32 +37,16 @@ const counters = {
   syncDurations: array(int64),
 }
 
-const deliveriesRequest = { groupId: string, topicIds: array(uuid) } as const
-const deliveredPartition = {
-  topicId: uuid,
-  index: int32,
-  acquired: int64,
-  awaitingRetry: int64,
-  ranges: array({ ...deliveryRange, memberId: string.nullable }),
-} as const
-const deliveryFailure = {
-  topicId: uuid,
-  index: int32,
-  ...deliveryRange,
-  timeMs: int64,
-  cause: string,
-  isDiscarded: bool,
-} as const
 const groupLags = array({ groupId: string, topics: array({ name: string, lag: float64 }) })
 
 export const reportCalls = {
   /** The release that the receiver runs. */
   version: peerCall({ kind: 115, timeoutMs, request: {}, response: { version: string } }),
 
-  /** The receiver's damage and disk plan. A release before 0.9 refuses the call, and so counts as unreported. */
+  /** The receiver's damage and disk plan. */
   storage: peerCall({ kind: 107, timeoutMs, request: {}, response: brokerStorage }),
 
-  /** The names that keep logs from shrinking, where the receiver leads the snapshots. A release before 0.10 refuses the call. */
+  /** The names that keep logs from shrinking, where the receiver leads the snapshots. */
   stalledHolds: peerCall({
     kind: 212,
     timeoutMs,
@@ -78,7 +62,7 @@ export const reportCalls = {
     response: { topics: array({ ...topicRates, partitions: array(partitionExtent) }) },
   }),
 
-  /** Takes the place of `topics` from feature level 4 on. */
+  /** Like `topics`, with the sizes in the object store. */
   tieredTopics: peerCall({
     kind: 79,
     timeoutMs,
@@ -120,21 +104,13 @@ export const reportCalls = {
     response: { ...counters, connections: int32, logBytes: int64 },
   }),
 
-  /** `load` without the size of the logs, which takes a pass over all partitions. From feature level 4 on. */
+  /** `load` without the size of the logs, which takes a pass over all partitions. */
   counters: peerCall({ kind: 120, timeoutMs, request: {}, response: counters }),
 
   /**
    * The lag of the groups that the receiver coordinates (NaN: unknown), measured at most `ageMsMax` ago. The receiver
-   * calls the leaders, and may wait for a stalled one. From feature level 4 on.
+   * calls the leaders, and may wait for a stalled one. In `dueJobs`, the lag of a share group leaves out its delayed jobs.
    */
-  lags: peerCall({
-    kind: 121,
-    timeoutMs: 2 * timeoutMs,
-    request: { ageMsMax: int32 },
-    response: { coordinated: array(int32), groups: groupLags },
-  }),
-
-  /** Replaces `lags` from feature level 6 on. In `dueJobs`, the lag of a share group leaves out its delayed jobs. */
   lagsAndJobs: peerCall({
     kind: 162,
     timeoutMs: 2 * timeoutMs,
@@ -144,16 +120,16 @@ export const reportCalls = {
 
   /**
    * To each controller: sample the history, even without an HTTP port of its own. Returns the newest point, if there is
-   * one. From feature level 6 on.
+   * one.
    */
   keepHistory: peerCall({ kind: 166, timeoutMs, request: {}, response: loadPoints }),
 
-  /** To a controller: `ClusterHistory.load`. It may wait for `lags`. From feature level 6 on. */
+  /** To a controller: `ClusterHistory.load`. It may wait for `lagsAndJobs`. */
   loadHistory: peerCall({ kind: 164, timeoutMs: 3 * timeoutMs, request: {}, response: loadPoints }),
 
   /**
    * To a controller: the history of a group's lag, or of its due jobs, in these topics (NaN: unknown), and all topics
-   * for which it has one. From feature level 6 on.
+   * for which it has one.
    */
   lagHistory: peerCall({
     kind: 165,
@@ -162,22 +138,28 @@ export const reportCalls = {
     response: { topics: array(string), points: array({ timeMs: int64, lag: float64 }) },
   }),
 
-  /** The receiver's deliveries to a share group from these topics. From feature level 4 on. */
-  deliveries: peerCall({
-    kind: 122,
-    timeoutMs,
-    request: deliveriesRequest,
-    response: { partitions: array(deliveredPartition), failures: array(deliveryFailure) },
-  }),
-
-  /** Replaces `deliveries` with the feature `leases`. */
+  /** The receiver's deliveries to a share group from these topics. */
   deliveriesWithReasons: peerCall({
     kind: 153,
     timeoutMs,
-    request: deliveriesRequest,
+    request: { groupId: string, topicIds: array(uuid) },
     response: {
-      partitions: array(deliveredPartition),
-      failures: array({ ...deliveryFailure, reason: string.nullable }),
+      partitions: array({
+        topicId: uuid,
+        index: int32,
+        acquired: int64,
+        awaitingRetry: int64,
+        ranges: array({ ...deliveryRange, memberId: string.nullable }),
+      }),
+      failures: array({
+        topicId: uuid,
+        index: int32,
+        ...deliveryRange,
+        timeMs: int64,
+        cause: string,
+        isDiscarded: bool,
+        reason: string.nullable,
+      }),
     },
   }),
 } as const

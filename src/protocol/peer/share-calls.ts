@@ -26,51 +26,39 @@ export const leaseStateShape = {
 } as const
 
 const versionedProgress = { ...progressShape, stateEpoch: int64, version: int64 } as const
-const openRequest = {
-  ...sharePartitionShape,
-  topic: string,
-  leaderEpoch: int32,
-  replaces: int64,
-  initialOffset: int64,
-  intactEnd: int64,
-} as const
-const openResponse = { ...versionedProgress, leaderEpoch: int32, isOwned: bool } as const
-const writeRequest = { ...sharePartitionShape, ...versionedProgress } as const
-const openQueueResponse = { ...openResponse, ...failuresShape, waitingCount: int64 } as const
-const writeQueueRequest = {
-  ...writeRequest,
-  ...failuresShape,
-  baseVersion: int64,
-  waiting: struct(waitingChangesShape),
-} as const
 
 export const shareCalls = {
-  openState: peerCall({ kind: 68, timeoutMs: 3000, request: openRequest, response: openResponse }),
-  writeState: peerCall({ kind: 69, timeoutMs: 3000, request: writeRequest }),
-  /** With the feature `jobQueues`, this call and `writeQueue` replace the two above. */
-  openQueue: peerCall({
-    kind: 123,
-    timeoutMs: 3000,
-    request: openRequest,
-    response: openQueueResponse,
-  }),
-  writeQueue: peerCall({
-    kind: 113,
-    timeoutMs: 3000,
-    request: writeQueueRequest,
-    response: { waitingMax: int64 },
-  }),
-  /** With the feature `leases`, this call and `writeLeases` replace the two above. */
   openLeases: peerCall({
     kind: 150,
     timeoutMs: 3000,
-    request: openRequest,
-    response: { ...openQueueResponse, leases: struct(leaseStateShape) },
+    request: {
+      ...sharePartitionShape,
+      topic: string,
+      leaderEpoch: int32,
+      replaces: int64,
+      initialOffset: int64,
+      intactEnd: int64,
+    },
+    response: {
+      ...versionedProgress,
+      leaderEpoch: int32,
+      isOwned: bool,
+      ...failuresShape,
+      waitingCount: int64,
+      leases: struct(leaseStateShape),
+    },
   }),
   writeLeases: peerCall({
     kind: 151,
     timeoutMs: 3000,
-    request: { ...writeQueueRequest, leases: struct(leaseStateShape) },
+    request: {
+      ...sharePartitionShape,
+      ...versionedProgress,
+      ...failuresShape,
+      baseVersion: int64,
+      waiting: struct(waitingChangesShape),
+      leases: struct(leaseStateShape),
+    },
     response: { waitingMax: int64 },
   }),
   readWaiting: peerCall({

@@ -1,6 +1,6 @@
 /**
- * The calls about where share groups start, from feature level 6 on. They change nothing. A result has the position of
- * its query in `at`, and is missing if the receiver does not lead that partition.
+ * The calls about where share groups start. They change nothing. A result has the position of its query in `at`, and is
+ * missing if the receiver does not lead that partition.
  * See src/machines/groups/modern/start-positions.ts.
  */
 import { array, int32, int64, string, uuid } from '../notation.ts'

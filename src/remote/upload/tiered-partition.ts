@@ -56,7 +56,7 @@ export interface SnapshotsToUpload {
 export interface SavedSnapshots {
   /** Whether the topic has ever had cleanup.policy=snapshot. */
   mayExist(partition: TieredPartition): boolean
-  /** Whether the topic's configs and the feature level ask for its snapshots in the store. */
+  /** Whether the topic's configs ask for its snapshots in the store. */
   areUploaded(partition: TieredPartition): boolean
   /** @throws Refused */
   of(partition: TieredPartition): Promise<SnapshotsToUpload>

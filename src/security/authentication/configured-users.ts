@@ -2,7 +2,7 @@
  * SCRAM users that a broker's own settings create: the first ones of a cluster, and those of an operator who has lost
  * all passwords. The notation is that of `kafka-storage.sh format --add-scram` (KIP-900).
  */
-import { Refused } from '../../base/errors.ts'
+import type { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { Settings } from '../../config/settings.ts'
 import { invalidSetting } from '../../config/values.ts'
@@ -75,15 +75,7 @@ export class ConfiguredUsers {
     if (users.length === 0) return false
     const credentials: ScramCredential[] = []
     for (const user of users) credentials.push(await this.#credentialOf(user))
-    try {
-      return await cluster.controller.setScramCredentials({ credentials, isInitial })
-    } catch (error) {
-      // Do not fail the start when the feature level is too low: the broker has to run for the level to be finalized.
-      if (!(error instanceof Refused) || error.code !== 'UNSUPPORTED_VERSION') throw error
-      const message = `${isInitial ? initialSetting : resetSetting} has no effect at this start: ${error.detail}, and restart this broker`
-      cluster.event({ level: 'warn', event: 'config.ignored', message })
-      return false
-    }
+    return await cluster.controller.setScramCredentials({ credentials, isInitial })
   }
 
   async #credentialOf({ password, ...named }: ConfiguredUser): Promise<ScramCredential> {

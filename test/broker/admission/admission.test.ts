@@ -284,19 +284,3 @@ t.test('a broker with --join founds no cluster while nobody responds', (t) =>
     await Promise.all([joined, cluster.start(1, 2, 3)])
   }),
 )
-
-t.test('an empty disk waits while brokers of the previous release run, and the message says why', (t) =>
-  SimulatedCluster.run({ brokers: 3, settings: { featureLevelMax: 3 } }, async (cluster) => {
-    await startWithOrders(cluster)
-    void replaceDisk(cluster, 3)
-    await cluster.pass(5000)
-    t.notOk(cluster.machine(3).isUp)
-    t.match(
-      cluster
-        .eventsOf(3, 'cluster.admission.waits')
-        .map(({ message }) => message)
-        .join(),
-      /feature level 4/,
-    )
-  }),
-)

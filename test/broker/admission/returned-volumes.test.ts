@@ -104,8 +104,8 @@ for (const controllers of [1, 3]) {
   }
 }
 
-t.test('a volume returns after twenty empty boots, at the previous feature level', (t) =>
-  SimulatedCluster.run({ brokers: 2, controllers: 1, settings: { featureLevelMax: 4 } }, async (cluster) => {
+t.test('a volume returns after twenty empty boots', (t) =>
+  SimulatedCluster.run({ brokers: 2, controllers: 1 }, async (cluster) => {
     await cluster.start()
     await create(cluster, { one: [2] })
     const mount = await bootEmpty(cluster, [2], 0)

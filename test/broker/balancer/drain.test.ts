@@ -77,31 +77,6 @@ t.test('moves are throttled and few, and continue as the balancer’s under a ne
   })
 })
 
-t.test('below feature level 4 the balancer waits, and a drain finalizes the level once it can', (t) =>
-  BalancedCluster.run({ hosts: '...', settings: { featureLevelMax: 3 } }, async (cluster) => {
-    const { sim } = cluster
-    await cluster.create('orders', times(3, [3]))
-    const upgrade = async (id: number): Promise<void> => {
-      await sim.stop(id)
-      sim.machine(id).featureLevelMax = Infinity
-      await cluster.start(id)
-    }
-    await upgrade(1)
-    await upgrade(2)
-    await cluster.untilState('paused', /requires feature level 4/)
-    await t.rejects(cluster.set({ 'lograft.balancer.enable': 'true' }), {
-      message: /requires feature level 4/,
-    })
-    const drain = () => cluster.admin((admin) => admin.drainBroker(3))
-    await t.rejects(drain(), { message: /broker 3 does not support feature level 4/ })
-    await upgrade(3)
-    await sim.pass(6000)
-    t.strictSame(cluster.reasons, [])
-    await drain()
-    await sim.until(async () => (await cluster.counts())[2] === 0)
-  }),
-)
-
 t.test('a target that dies while another one still copies replaces no live replica', (t) =>
   BalancedCluster.run({ hosts: '.....', controllers: 1, settings }, async (cluster) => {
     const { sim } = cluster

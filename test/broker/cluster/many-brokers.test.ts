@@ -109,22 +109,3 @@ for (const days of [8, -8]) {
     }),
   )
 }
-
-t.test('the brokers keep their connections when feature level 6 is finalized', (t) =>
-  SimulatedCluster.run({ brokers: 6, settings: { featureLevelMax: 5 } }, async (cluster) => {
-    await cluster.start()
-    for (const id of cluster.ids) {
-      await cluster.stop(id)
-      cluster.machine(id).featureLevelMax = 6
-      await cluster.start(id)
-      await cluster.pass(4000)
-    }
-    const before = cluster.events.length
-    await cluster.withClient((client) => client.admin().updateFeatures({ 'lograft.version': 6 }))
-    await cluster.pass(10_000)
-    t.strictSame(
-      cluster.events.slice(before).filter(({ event }) => event.startsWith('peer.')),
-      [],
-    )
-  }),
-)

@@ -11,15 +11,15 @@ t.test('callLeader reaches the leader, or this broker while no leader is known',
   const callsOf = linkedCalls({ leaderOf: (_, index) => leaders[index] })
   const [here, there] = [callsOf(1), callsOf(2)]
   for (const [id, calls] of [here, there].entries()) {
-    calls.serve(peerCalls.logStart, ({ offset }, from) => {
-      if (offset < 0) throw new Refused('OFFSET_OUT_OF_RANGE')
-      return { logStart: id + 1, highWatermark: from }
+    calls.serve(peerCalls.endAtTime, ({ wallMs }, from) => {
+      if (wallMs < 0) throw new Refused('OFFSET_OUT_OF_RANGE')
+      return { endOffset: 10 * (id + 1) + from }
     })
   }
-  const call = (index: number, offset = 0) =>
-    here.callLeader({ topicId, index }, peerCalls.logStart, { topicId, index, offset })
+  const call = (index: number, wallMs = 0) =>
+    here.callLeader({ topicId, index }, peerCalls.endAtTime, { topicId, index, wallMs })
   for (const [index, handledBy] of [2, 1, 1].entries()) {
-    t.same(await call(index), { logStart: handledBy, highWatermark: 1 })
+    t.same(await call(index), { endOffset: 10 * handledBy + 1 })
     await t.rejects(call(index, -1), { code: 'OFFSET_OUT_OF_RANGE' })
   }
 })
@@ -43,10 +43,10 @@ t.test('each call has a kind of its own', async (t) => {
 })
 
 t.test('payloads have the layout that released brokers read', async (t) => {
-  const request = { topicId, index: 2, offset: 3 }
+  const request = { topicId, index: 2, wallMs: 3 }
   const hex = (payload: Buffer) => payload.toString('hex')
   t.equal(
-    hex(peerCalls.logStart.encodeRequest(request)),
+    hex(peerCalls.endAtTime.encodeRequest(request)),
     `${topicId.replaceAll('-', '')}000000020000000000000003`,
   )
   t.equal(hex(peerCalls.stopping.encodeRequest({})), '')

@@ -85,20 +85,3 @@ t.test('a later target replaces one that waits, and removing the setting removes
     t.strictSame(await votersOf(cluster), [1, 2, 4])
   }),
 )
-
-t.test('an upgrade does not reduce the controllers to a short list that level 4 has stored', (t) =>
-  SimulatedCluster.run({ brokers: 3, settings: { featureLevelMax: 4 } }, async (cluster) => {
-    await cluster.start()
-    await setTarget(cluster, '2')
-    await cluster.pass(2000)
-    t.strictSame(await votersOf(cluster), [1, 2, 3])
-    await cluster.stop()
-    for (const machine of cluster.machines) machine.featureLevelMax = Infinity
-    await cluster.start()
-    await cluster.withClient((client) => client.admin().updateFeatures({ 'lograft.version': 5 }))
-    await cluster.pass(2000)
-    t.strictSame(await votersOf(cluster), [1, 2, 3])
-    await setTarget(cluster, '2')
-    await cluster.untilControllers(2)
-  }),
-)

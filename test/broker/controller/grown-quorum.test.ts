@@ -49,16 +49,12 @@ t.test('the first controller records that it is no longer the only one', (t) =>
   }),
 )
 
-t.test('an unknown broker, a setting for one broker and a low feature level are refused', async (t) => {
+t.test('an unknown broker and a setting for one broker are refused', async (t) => {
   await SimulatedCluster.run({ brokers: 1 }, async (cluster) => {
     await cluster.start()
     await t.rejects(name(cluster, '1,2,3'), { code: 'INVALID_CONFIG', message: /there is no broker 2/ })
     await t.rejects(name(cluster, '1', '1'), { code: 'INVALID_CONFIG', message: /applies to the cluster/ })
     await t.rejects(name(cluster, 'one'), { code: 'INVALID_CONFIG' })
-  })
-  await SimulatedCluster.run({ brokers: 1, settings: { featureLevelMax: 2 } }, async (cluster) => {
-    await cluster.start()
-    await t.rejects(name(cluster, '1'), { message: /requires feature level 3/ })
   })
 })
 

@@ -32,7 +32,6 @@ const anyFacts = fc
       inSync: connected,
       outdated: [],
       rebuilt: [],
-      canStore: true,
     }
   })
 

@@ -156,17 +156,3 @@ t.test("a client's dead letter replaces the broker's, also if the group gets its
     t.equal(queue.metric('written'), 0)
   }),
 )
-
-t.test("below level 6, a dead letter has Kafka's message", (t) =>
-  Queue.run({ settings: { featureLevelMax: 5 } }, async (queue) => {
-    await queue.createTarget()
-    await queue.send(2)
-    queue.work(({ offset }) => (offset === 0 ? reject() : Promise.reject(new Error('again'))))
-    t.strictSame(
-      (await queue.letters(2)).map(({ headers }) => headers[5]),
-      ['Offset rejected by client.', 'Offset delivery count exceeded the threshold.'].map(
-        (text) => `__dlq.errors.message=${text}`,
-      ),
-    )
-  }),
-)

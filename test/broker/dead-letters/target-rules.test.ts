@@ -6,7 +6,7 @@ import { alterGroup } from '../../handlers/configs/group-configs.ts'
 import { grant, startSecured } from '../../handlers/security/secured.ts'
 import { type Asker, Member } from '../../handlers/share/member.ts'
 import { Node } from '../../support/node.ts'
-import { consent, copying, headersOnly, Queue, target, topicConfig } from './queue.ts'
+import { consent, copying, Queue, target, topicConfig } from './queue.ts'
 
 const prefix = 'errors.deadletterqueue.topic.name.prefix'
 const autoCreate = 'errors.deadletterqueue.auto.create.topics.enable'
@@ -28,20 +28,6 @@ t.test('a topic that may not get dead letters is rejected when it is configured'
   await refused('_schemas', /reserved/)
   await refused('._transaction_state', /reserved/)
   for (const topic of [target, 'failed', '']) t.match(await set(topic), { error: 'NONE' })
-})
-
-t.test('level 4 accepts what its release accepted, and none of the new group configs', async (t) => {
-  const node = await Node.start(t, { settings: { featureLevelMax: 4, [autoCreate]: 'yes' } })
-  t.match(
-    node.events.find(({ event }) => event === 'config.ignored'),
-    { names: [autoCreate] },
-  )
-  t.match(await node.alter({ broker: '' }, { [prefix]: 'dlq', [autoCreate]: 'true' }), { error: 'NONE' })
-  for (const configs of [{ [topicConfig]: target }, headersOnly, { 'lograft.share.backoff.ms': '1' }])
-    t.match(await alterGroup(node, 'g', configs), {
-      error: 'UNSUPPORTED_VERSION',
-      message: /requires feature level 5/,
-    })
 })
 
 t.test('dead letters wait for a missing topic, and follow it when it is re-created with consent', (t) =>

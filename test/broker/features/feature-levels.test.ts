@@ -3,7 +3,7 @@
 import t from 'tap'
 import type { Client } from '../../../client/client.ts'
 import { readIdentity } from '../../../src/broker/storage/identity.ts'
-import { newestLevel } from '../../../src/machines/cluster/features.ts'
+import { baseLevel, newestLevel } from '../../../src/machines/cluster/features.ts'
 import { RealTimeCluster } from '../../support/real-time-cluster.ts'
 
 const settings = { 'offsets.topic.num.partitions': 1, 'transaction.state.log.num.partitions': 1 }
@@ -43,32 +43,39 @@ t.test('a new cluster starts at the newest level, and its data directories recor
   )
 })
 
-t.test('a cluster of level 3 keeps its features and its level until the next is finalized', async (t) => {
-  const brokers = await startAt(t, 3)
-  await restart(brokers, 1)
-  await transact(brokers.client())
-  await restart(brokers, 2)
-  await restart(brokers, 3)
-  const client = brokers.client()
-  await finalize(client, true)
-  t.equal(await levelOf(client), 3)
-  t.strictSame(storedLevels(brokers), [3, 3, 3], 'a dry run fences nothing')
-  t.match(brokers.eventsOf(3, 'feature.level.pending'), [{ message: /lograft cluster upgrade/ }])
+t.test(
+  'a cluster of the previous level keeps its features and its level until the next is finalized',
+  async (t) => {
+    const brokers = await startAt(t, baseLevel)
+    await restart(brokers, 1)
+    await transact(brokers.client())
+    await restart(brokers, 2)
+    await restart(brokers, 3)
+    const client = brokers.client()
+    await finalize(client, true)
+    t.equal(await levelOf(client), baseLevel)
+    t.strictSame(
+      storedLevels(brokers),
+      all.map(() => baseLevel),
+      'a dry run fences nothing',
+    )
+    t.match(brokers.eventsOf(3, 'feature.level.pending'), [{ message: /lograft cluster upgrade/ }])
 
-  await finalize(client)
-  t.equal(await levelOf(client), newestLevel)
-  t.strictSame(storedLevels(brokers), [newestLevel, newestLevel, newestLevel])
-  await finalize(client)
-  await upgradeAll(brokers)
-  t.equal(await levelOf(brokers.client()), newestLevel, 'the level survives restarts')
-})
+    await finalize(client)
+    t.equal(await levelOf(client), newestLevel)
+    t.strictSame(storedLevels(brokers), [newestLevel, newestLevel, newestLevel])
+    await finalize(client)
+    await upgradeAll(brokers)
+    t.equal(await levelOf(brokers.client()), newestLevel, 'the level survives restarts')
+  },
+)
 
 t.test(
   'a broker that was rolled back, or is down, prevents finalization, and no directory is fenced',
   async (t) => {
-    const brokers = await startAt(t, 3)
+    const brokers = await startAt(t, baseLevel)
     await upgradeAll(brokers)
-    await restart(brokers, 3, 3)
+    await restart(brokers, 3, baseLevel)
     await brokers.until(() =>
       finalize(brokers.client(1), true).then(
         () => false,
@@ -82,39 +89,23 @@ t.test(
       code: 'FEATURE_UPDATE_FAILED',
       message: /broker 3 has not confirmed.*start it, or wait/,
     })
-    t.strictSame(storedLevels(brokers), [3, 3, 3])
+    t.strictSame(
+      storedLevels(brokers),
+      all.map(() => baseLevel),
+    )
   },
 )
 
-t.test(
-  'a cluster that has never finalized a level opens at level 2, and its directories refuse that release',
-  async (t) => {
-    const brokers = await startAt(t, 2)
-    await transact(brokers.client())
-    for (const id of all) await brokers.stop(id)
-    await Promise.all(all.map((id) => brokers.start(id, { set: { featureLevelMax: String(newestLevel) } })))
-    t.equal(await levelOf(brokers.client()), 2)
-    t.strictSame(storedLevels(brokers), [3, 3, 3])
-    await transact(brokers.client())
-    await finalize(brokers.client())
-    t.equal(await levelOf(brokers.client()), newestLevel)
-  },
-)
-
-for (const [level, max] of [
-  [newestLevel, 3],
-  [3, 2],
-] as const) {
-  t.test(`a cluster that uses level ${level} refuses a broker of level ${max}`, async (t) => {
-    const brokers = await startAt(t, level)
-    await transact(brokers.client())
-    const aborter = new AbortController()
-    const joining = brokers.start(4, { set: { featureLevelMax: String(max) }, signal: aborter.signal })
-    const ended = t.rejects(joining)
-    const refusal = new RegExp(`feature levels up to ${max}, and this cluster requires level ${level}`)
-    await brokers.until(() => brokers.events.some(({ message }) => refusal.test(message)))
-    aborter.abort()
-    await ended
-    t.equal(await levelOf(brokers.client()), level)
-  })
-}
+t.test('a cluster that uses the newest level refuses a broker of the previous one', async (t) => {
+  const [level, max] = [newestLevel, baseLevel]
+  const brokers = await startAt(t, level)
+  await transact(brokers.client())
+  const aborter = new AbortController()
+  const joining = brokers.start(4, { set: { featureLevelMax: String(max) }, signal: aborter.signal })
+  const ended = t.rejects(joining)
+  const refusal = new RegExp(`feature levels up to ${max}, and this cluster requires level ${level}`)
+  await brokers.until(() => brokers.events.some(({ message }) => refusal.test(message)))
+  aborter.abort()
+  await ended
+  t.equal(await levelOf(brokers.client()), level)
+})

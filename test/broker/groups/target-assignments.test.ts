@@ -10,7 +10,6 @@ import { CreatePartitions } from '../../../src/protocol/apis/create-partitions.t
 import { DeleteAcls } from '../../../src/protocol/apis/delete-acls.ts'
 import { FindCoordinator } from '../../../src/protocol/apis/find-coordinator.ts'
 import { IncrementalAlterConfigs } from '../../../src/protocol/apis/incremental-alter-configs.ts'
-import { ListGroups } from '../../../src/protocol/apis/list-groups.ts'
 import { ShareGroupHeartbeat } from '../../../src/protocol/apis/share-group-heartbeat.ts'
 import type { RequestInput, ResponseOf } from '../../../src/protocol/notation.ts'
 import { errorsOf, grant, startSecured } from '../../handlers/security/secured.ts'
@@ -171,7 +170,7 @@ t.test('50 members that join at once share 100 partitions after four rounds of h
   t.strictSame([new Set(owned.map(({ length }) => length)), new Set(owned.flat()).size], [new Set([2]), 100])
 })
 
-t.test('a share member gets every partition only if it asks, or is the client of release 0.6', async (t) => {
+t.test('a share member gets every partition only if it asks', async (t) => {
   const { node } = await start(t)
   await node.createTopic('a', 6)
   const memberOf = async (clientSoftwareName: string, clientSoftwareVersion: string) => {
@@ -187,11 +186,10 @@ t.test('a share member gets every partition only if it asks, or is the client of
     }
   }
   const java = await memberOf('apache-kafka-java', '4.3.1')
-  const previous = await memberOf('lograft', '0.6.0')
-  const current = await memberOf('lograft', '0.7.0')
-  t.strictSame([await java(), await previous(), await current(), await java()], [6, 6, 2, 2])
-  t.equal(await current(true), 6, 'a member that has joined at an older coordinator asks later')
-  t.strictSame([await java(), await previous()], [2, 6])
+  const [asking, late] = [await memberOf('lograft', '1'), await memberOf('lograft', '2')]
+  t.strictSame([await java(), await asking(true), await late(), await java()], [6, 6, 2, 2])
+  t.equal(await late(true), 6, 'a member may also ask later')
+  t.strictSame([await java(), await asking(true)], [2, 6])
 })
 
 t.test('a share group has room for more than the 200 members of Kafka', async (t) => {
@@ -204,29 +202,4 @@ t.test('a share group has room for more than the 200 members of Kafka', async (t
       errorName((await node.ask(ShareGroupHeartbeat, { ...join, memberId: `m${member}` })).errorCode),
     )
   t.strictSame([...errors], ['NONE'])
-})
-
-t.test('below feature level 3 both protocols are off, and no group is created', async (t) => {
-  const features = async (node: Node) => {
-    const { finalizedFeatures } = await node.ask(ApiVersions, {
-      clientSoftwareName: 'a',
-      clientSoftwareVersion: '1',
-    })
-    return finalizedFeatures.map(({ name }) => name).filter((name) => /^(group|share)/.test(name))
-  }
-  const { node, client } = await start(t, { featureLevelMax: 2 })
-  t.match(await new Member(client, 'x').heartbeat(), {
-    error: 'UNSUPPORTED_VERSION',
-    errorMessage: /lograft cluster upgrade/,
-  })
-  const share = await node.ask(ShareGroupHeartbeat, {
-    groupId: 'g',
-    memberId: 'x',
-    memberEpoch: 0,
-    subscribedTopicNames: ['a'],
-  })
-  t.strictSame(errorsOf(share), ['UNSUPPORTED_VERSION'])
-  t.strictSame((await node.ask(ListGroups, {})).groups, [])
-  t.strictSame(await features(node), [])
-  t.strictSame(await features((await start(t)).node), ['group.version', 'share.version'])
 })

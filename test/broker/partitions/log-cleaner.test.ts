@@ -199,12 +199,12 @@ t.test('a log that keeps expired tombstones is due when its removal offset has p
   await clock.advance(3000)
   t.strictSame(events, [], 'a replica that waits for its own next round is no reason to warn')
   t.equal(cleaner.totals.heldPartitions, 1)
-  held.removal = { offset: 10, heldBy: [{ nodeId: 2, reason: 'upgrade' }] }
+  held.removal = { offset: 10, heldBy: [{ nodeId: 2, reason: 'offline' }] }
   await clock.advance(3000)
   t.equal(events.length, 1)
   t.match(events[0], {
     event: 'log.compaction.held',
-    message: /offset 10 on, because broker 2 runs an older/,
+    message: /offset 10 on, because broker 2 is offline/,
   })
   held.removal = { offset: 11, heldBy: [] }
   await clock.advance(3000)

@@ -16,7 +16,7 @@ t.test('the lowest clean offset counts, that of this replica included', async (t
 })
 
 t.test('a broker without a report allows nothing', async (t) => {
-  for (const reason of ['offline', 'upgrade', 'replica unavailable'] as const)
+  for (const reason of ['offline', 'replica unavailable'] as const)
     t.strictSame(decide(reason, at(100)), { offset: 0, heldBy: [{ nodeId: 2, reason }] })
 })
 

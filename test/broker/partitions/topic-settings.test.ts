@@ -1,6 +1,9 @@
 // @slow
 /** Settings of topics and brokers are in force when AlterConfigs is answered, and after a restart. */
 import t from 'tap'
+import { applyBrokerConfigs } from '../../../src/broker/controller/broker-configs.ts'
+import { Settings } from '../../../src/config/settings.ts'
+import { emptyClusterState } from '../../../src/machines/cluster/state.ts'
 import { AlterConfigs } from '../../../src/protocol/apis/alter-configs.ts'
 import { CreateTopics } from '../../../src/protocol/apis/create-topics.ts'
 import { DescribeConfigs } from '../../../src/protocol/apis/describe-configs.ts'
@@ -158,21 +161,20 @@ t.test('an unsupported setting is refused with an explanation, and nothing chang
   t.strictSame(await node.consume('orders'), ['x'])
 })
 
-t.test('a retired setting is accepted, has no effect, and is reported once a start', async (t) => {
-  const node = await Node.start(t)
+t.test('a stored setting that no longer exists is ignored, and cannot be set again', async (t) => {
   const name = 'lograft.loop.window.ms'
-  const reports = () =>
-    node.events.filter(
-      (event) => event.event === 'config.ignored' && (event.names as string[] | undefined)?.includes(name),
-    )
-  t.match(await node.alter({ broker: '' }, { [name]: 'whatever' }), { error: 'NONE' })
-  t.match(await node.alter({ broker: '1' }, { [name]: '5', 'message.max.bytes': '100' }), { error: 'NONE' })
-  t.match(reports(), [
-    { level: 'warn', message: /have no effect on lograft and can be removed: lograft\.loop\.window\.ms/ },
-  ])
-  t.equal(reports().length, 1)
-  await node.restart()
-  t.equal(reports().length, 2)
+  const [settings, image] = [new Settings(), emptyClusterState()]
+  image.brokerConfigs.set(
+    '',
+    new Map([
+      [name, '5'],
+      ['message.max.bytes', '100'],
+    ]),
+  )
+  applyBrokerConfigs(settings, image, 1, ({ message }) => t.fail(message))
+  t.equal(settings.get('message.max.bytes'), 100)
+  const node = await Node.start(t)
+  t.match(await node.alter({ broker: '' }, { [name]: '5' }), { error: 'INVALID_CONFIG' })
 })
 
 t.test('a value that this release does not accept has no effect, and is reported', async (t) => {

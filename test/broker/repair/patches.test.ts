@@ -2,7 +2,7 @@
 /** Damaged replicas keep their votes, and repair each other. */
 import t from 'tap'
 import { segmentPath } from '../../../src/log/files/names.ts'
-import { refusePatches } from '../../sim/damage/old-peers.ts'
+import { withholdPatches } from '../../sim/damage/withheld-patches.ts'
 import { clusterLog, SimulatedCluster, values } from '../../support/simulated-cluster.ts'
 import { flipBit } from './flip-bit.ts'
 
@@ -301,7 +301,7 @@ t.test('a replica that has to be copied again needs no space for two whole logs'
 
 t.test('a replica that gets no patch is not set aside while a running broker has no usable replica', (t) =>
   SimulatedCluster.run(three, async (cluster) => {
-    t.teardown(refusePatches())
+    t.teardown(withholdPatches())
     const directory = await createOrders(cluster)
     await cluster.stop(3)
     cluster.machine(3).onDisk = ({ path }) => (path.includes(directory) ? { code: 'EACCES' } : undefined)

@@ -82,7 +82,10 @@ export class Image {
     try {
       switch (request.type) {
         case 'reassign':
-          return reassignPartition(state, { ...request, ...partition, type: 'reassignPartition' }).changes
+          return this.#asStored(
+            reassignPartition(state, { ...request, ...partition, type: 'reassignPartition' }).changes,
+            state,
+          )
         case 'replace':
           return replaceMembers(state, { ...request, ...partition, type: 'replaceMembers' }).changes
         case 'finish':
@@ -94,6 +97,17 @@ export class Image {
       if (!(error instanceof Refused)) throw error
       return []
     }
+  }
+
+  /** Below level 4, an earlier release has stored a reassignment without a revision. */
+  #asStored(changes: readonly ClusterChange[], state: ClusterState): readonly ClusterChange[] {
+    if (this.hasIncarnations || changes.length === 0) return changes
+    const id = state.nextReassignmentId
+    for (const change of changes) applyClusterChange(state, change)
+    const move = state.topics.byId(partition.topicId)?.reassignments.get(partition.index)
+    return move === undefined
+      ? []
+      : [{ type: 'reassignmentStarted', ...partition, id, from: move.from, to: move.to }]
   }
 
   #replay(): ClusterState {

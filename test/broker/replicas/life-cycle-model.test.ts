@@ -23,7 +23,7 @@ check(t, {
 check(t, {
   title: 'a move is in progress when level 4 is finalized',
   ...{ founders: [1, 2], targets: [[2, 3]], moves: 1, isUpgrade: true },
-  reaches: ['finalizeLevel', 'finish'],
+  reaches: ['finish'],
   avoids: operator,
 })
 check(t, {

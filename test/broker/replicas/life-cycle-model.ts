@@ -44,7 +44,7 @@ export interface Scenario extends Budget {
   readonly founders: readonly number[]
   /** Where an operator may move the partition. A reassignment may also be cancelled. */
   readonly targets: readonly (readonly number[])[]
-  /** The cluster starts at feature level 3, where any leader may still run the previous release. */
+  /** The cluster starts at feature level 3 with an earlier release, and is raised at any moment. */
   readonly isUpgrade?: boolean
   /** Without incarnations, Raft tells members apart by their brokers. Without revisions, a log stores none. */
   readonly without?: 'incarnations' | 'revisions'
@@ -142,9 +142,14 @@ export class LifeCycleModel implements System<State> {
     for (const broker of state.brokers) {
       const known = remember(this.#knownDecisions, broker, () => new Map<string, Decision[]>())
       all.push(...this.#imageSteps(state, broker), ...this.#faults(state, broker))
-      for (const decision of remember(known, reports, () => this.#decisions(state, broker, stillReported)))
-        all.push(...this.#perform(state, broker, decision))
+      if (broker.image.hasIncarnations)
+        for (const decision of remember(known, reports, () => this.#decisions(state, broker, stillReported)))
+          all.push(...this.#perform(state, broker, decision))
       all.push(...this.#previousReleaseSteps(state, broker))
+    }
+    if (!state.controller.hasIncarnations) {
+      const raised = decide(state, { type: 'finalizeLevel' })
+      all.push({ kind: 'due', label: () => 'the level is raised', to: raised })
     }
     return all.some(({ kind }) => kind === 'due') ? all : [...all, ...this.#atRest(state)]
   }
@@ -320,14 +325,13 @@ export class LifeCycleModel implements System<State> {
   }
 
   #facts(broker: Broker, { isSurveyed, ...beliefs }: Beliefs): Facts {
-    const { placement, hasIncarnations } = broker.image
+    const { placement } = broker.image
     const replica = broker.replica && this.#localReplica(broker.replica, broker.image)
     return {
       broker: broker.id,
       placement,
       stored: broker.stored,
       replica,
-      hasIncarnations,
       ...beliefs,
       ...restoreFacts(broker, isSurveyed),
     }
@@ -355,8 +359,6 @@ export class LifeCycleModel implements System<State> {
     switch (step.type) {
       case 'wait':
         return []
-      case 'finalizeLevel':
-        return state.controller.hasIncarnations ? [] : action(() => 'finalizes level 4', decide(state, step))
       case 'reportLost': {
         if (state.reported.includes(step.member)) return []
         const reported = sorted([...state.reported, step.member])

@@ -69,7 +69,6 @@ const settled: Facts = {
   replica: following('1 2 3'),
   reportedLost: [],
   isAlive: () => true,
-  hasIncarnations: true,
   leader: 2,
   hasOrphan: false,
   isRetired: () => false,
@@ -282,16 +281,6 @@ const tables: Record<string, readonly Row[]> = {
       { ...found(placed('2 3')), placement: placed('2 3'), stored: [], replica: null },
       { type: 'joinPlacement', target: [2, 3] },
     ],
-  ],
-  'below feature level 4': [
-    [
-      'a move finalizes the level',
-      { hasIncarnations: false, placement: moving('1', '2', '2 1', 0), replica: leading('1') },
-      { type: 'finalizeLevel' },
-    ],
-    ['so does a loss', { hasIncarnations: false, replica: unusable('lost') }, { type: 'finalizeLevel' }],
-    ['files do not need it', { hasIncarnations: false, replica: null }, { type: 'open', member: 1 }],
-    ['nor does a settled partition', { hasIncarnations: false, replica: leading('1 2 3') }, wait],
   ],
 }
 

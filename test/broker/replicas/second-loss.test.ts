@@ -191,18 +191,6 @@ t.test(
     }),
 )
 
-t.test('"discard" is refused after a move below level 4, which has left no revision to apply', (t) =>
-  SimulatedCluster.run({ ...five, settings: { featureLevelMax: 3 } }, async (cluster) => {
-    await cluster.start()
-    const directory = await cluster.createTopic('orders', 2)
-    await cluster.startReassignment('orders', [3, 4, 5])
-    await cluster.stop(4)
-    cluster.acceptLoss(4, directory, 'discard')
-    await cluster.start(4)
-    t.match(cluster.eventsOf(4, 'partition.offline').at(-1)?.message, /cannot start over from an empty log/)
-  }),
-)
-
 t.test(
   'a disk that is replaced twice during a move gets its replica and its vote on the metadata back',
   (t) =>
@@ -222,23 +210,4 @@ t.test(
       await cluster.stop(1, 4, 5)
       t.strictSame(await cluster.consume('orders'), records)
     }),
-)
-
-t.test('a move finalizes level 4 without an offline source, which removes its replica when it returns', (t) =>
-  SimulatedCluster.run({ ...five, settings: { featureLevelMax: 3 } }, async (cluster) => {
-    await cluster.start()
-    const directory = await cluster.createTopic('orders', 5)
-    await cluster.produce('orders', values('a', 9))
-    const records = await cluster.consume('orders')
-    await cluster.startReassignment('orders', [2, 3, 4])
-    await cluster.stop()
-    for (const id of cluster.ids) cluster.machine(id).featureLevelMax = Infinity
-    await cluster.start(1, 2, 3, 4)
-    await cluster.reassign('orders', [2, 3, 4])
-    await cluster.reassign('orders', [2])
-    await cluster.start(5)
-    t.strictSame(await cluster.consume('orders'), records)
-    t.notOk(cluster.files(5).has(directory))
-    t.strictSame(cluster.eventsOf(5, 'folder.orphan'), [])
-  }),
 )

@@ -5,7 +5,6 @@ import { logSettings } from '../../../src/broker/partitions/component-settings.t
 import { Settings } from '../../../src/config/settings.ts'
 import { topicSettings } from '../../../src/config/topic-settings.ts'
 import { lastAppendAfterCrash } from '../../../src/log/segment/roll.ts'
-import { newestLevel } from '../../../src/machines/cluster/features.ts'
 import { TieredCluster } from '../../remote/upload/fixture.ts'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
 
@@ -83,42 +82,6 @@ t.test('a check that deletes nothing determines the age of the oldest segment al
     t.same(new Set(ages().map(({ args: [segment] }) => segment.baseOffset)), new Set([0]))
     await rollTimes(15)
     t.equal(await startOf(cluster), 9, 'the later segments count towards the size')
-  }),
-)
-
-t.test('a topic from below level 6 keeps its schedule until it opts in', (t) =>
-  SimulatedCluster.run({ brokers: 1, settings: { featureLevelMax: 5 } }, async (cluster) => {
-    await cluster.start()
-    await cluster.createTopic('orders', 1, tenSeconds)
-    const resource = { type: 'topic', name: 'orders' } as const
-    const optIn = () =>
-      cluster.withClient((client) =>
-        client.admin().alterConfigs(resource, { 'lograft.retention.prompt': true }),
-      )
-    const described = (name: string) =>
-      cluster.withClient((client) =>
-        client.admin().describeConfigs({ type: 'topic', name }, ['lograft.retention.prompt']),
-      )
-    await t.rejects(optIn(), /requires feature level 6/)
-    await cluster.stop()
-    cluster.machine(1).featureLevelMax = newestLevel
-    cluster.machine(1).settings = { imageChangesMax: 1 }
-    await cluster.start()
-    await cluster.withClient((client) => client.admin().updateFeatures({ 'lograft.version': newestLevel }))
-    await cluster.createTopic('new', 1)
-    await cluster.produce('orders', ['old'])
-    await cluster.stop()
-    await cluster.start()
-    t.match(await described('orders'), [{ value: 'false', isDefault: true }])
-    t.match(await described('new'), [{ value: 'true', isDefault: true }])
-    await cluster.pass(20_000)
-    t.match(await retentionOf(cluster), {
-      logStart: 0,
-      outlook: { isPrompt: false, heldBy: 'check interval' },
-    })
-    await optIn()
-    await cluster.pass(1000)
-    t.equal(await startOf(cluster), 1)
   }),
 )
 

@@ -147,17 +147,6 @@ t.test('a refused call leaves nothing behind', (t) =>
   }),
 )
 
-t.test('a queue needs feature level 6', (t) =>
-  run(
-    1,
-    async ({ admin }) => {
-      await t.rejects(admin.createQueue('jobs'), { code: 'UNSUPPORTED_VERSION' })
-      await t.rejects(admin.createTopics([{ name: 'jobs', configs: { 'lograft.queue': true } }]), /level 6/)
-    },
-    { featureLevelMax: 5 },
-  ),
-)
-
 t.test('unfinished jobs hold back retention, through a failover, until they are finished', (t) =>
   run(3, async (scene) => {
     const { admin, cluster, producer } = scene

@@ -1,7 +1,6 @@
 // @slow
 /** Share groups and consumer groups where an operator recovers, repairs, moves or upgrades their partitions. */
 import t from 'tap'
-import { newestLevel } from '../../../src/machines/cluster/features.ts'
 import { LogRepair } from '../../../src/tools/recovery/log-repair.ts'
 import type { SettingValues } from '../../support/settings.ts'
 import { SimulatedCluster, without } from '../../support/simulated-cluster.ts'
@@ -144,24 +143,4 @@ t.test('a worker gets every record while its partition and its coordinator move'
     await cluster.produce('jobs', ['d'])
     t.strictSame(await working, ['b', 'c', 'd'])
   }),
-)
-
-t.test('after an upgrade from level 2, groups of both new types work on the old coordinator log', (t) =>
-  run(
-    1,
-    async (cluster) => {
-      await cluster.produce('jobs', ['a'])
-      await cluster.withClient((client) =>
-        client.admin().resetOffsets('readers', { topics: ['jobs'], to: 1 }),
-      )
-      await cluster.stop()
-      cluster.machine(1).featureLevelMax = newestLevel
-      await cluster.start()
-      await cluster.withClient((client) => client.admin().updateFeatures({ 'lograft.version': newestLevel }))
-      t.strictSame(await deliver(cluster, 'b'), ['a b', 'b'])
-      await restart(cluster)
-      t.strictSame(await deliver(cluster, 'c'), ['c', 'c'])
-    },
-    { featureLevelMax: 2 },
-  ),
 )

@@ -1,7 +1,7 @@
 // @slow
 /** What is sent after a share group has subscribed is delivered, and every worker gets a part of it. */
 import t from 'tap'
-import type { AclOperation, Client, KafkaError, ShareConsumerOptions } from '../../../client/client.ts'
+import type { Client, KafkaError, ShareConsumerOptions } from '../../../client/client.ts'
 import { standardAuthorizer } from '../../machines/security/acls.ts'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
 
@@ -165,11 +165,10 @@ t.test('workers share the jobs of one partition among three, on three brokers', 
 )
 
 /** Runs a worker with `from` that may read the topic and the group, and has only the `more` rights besides. */
-async function firstJobOf(featureLevelMax: number, configs: Record<string, string>, ...more: AclOperation[]) {
+async function firstJobOf(configs: Record<string, string>) {
   const settings = {
     'authorizer.class.name': standardAuthorizer,
     'allow.everyone.if.no.acl.found': true,
-    featureLevelMax,
   }
   return await SimulatedCluster.run({ brokers: 1, settings }, async (cluster) => {
     await cluster.start()
@@ -178,9 +177,7 @@ async function firstJobOf(featureLevelMax: number, configs: Record<string, strin
     return await cluster.withClient(async (client) => {
       await client.admin().alterConfigs({ type: 'group', name: 'workers' }, configs)
       const onGroup = { principal: 'User:ANONYMOUS', resourceType: 'Group', resourceName: 'workers' } as const
-      await client
-        .admin()
-        .createAcls((['Read', ...more] as const).map((operation) => ({ ...onGroup, operation })))
+      await client.admin().createAcls([{ ...onGroup, operation: 'Read' }])
       const worker = client.shareConsumer({
         groupId: 'workers',
         discardFailed: true,
@@ -195,13 +192,7 @@ async function firstJobOf(featureLevelMax: number, configs: Record<string, strin
 }
 
 t.test("the option from needs only a consumer's rights", async (t) => {
-  t.equal(await firstJobOf(6, { 'share.auto.offset.reset': 'latest' }), 'old')
-  t.equal(await firstJobOf(5, { 'share.auto.offset.reset': 'earliest' }, 'DescribeConfigs'), 'old')
-  t.equal(
-    await firstJobOf(5, { 'share.auto.offset.reset': 'latest' }, 'DescribeConfigs'),
-    'GROUP_AUTHORIZATION_FAILED',
-    'a broker that would ignore it',
-  )
+  t.equal(await firstJobOf({ 'share.auto.offset.reset': 'latest' }), 'old')
 })
 
 /** Runs a scenario with one old record, in which a resource without ACLs is open to everybody. */

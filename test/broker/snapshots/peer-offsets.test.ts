@@ -11,7 +11,12 @@ t.test('a leader trims no open transaction, and no topic that has left the snaps
     lastStableOffset: 4,
     highWatermark: 9,
     settings: { cleanupPolicy: 'snapshot', keepsSnapshots: true },
-    replica: { confirmLeadership: async () => {} },
+    replica: {
+      epoch: 1,
+      replicationStatus: () => [],
+      log: { base: {}, controlEntriesBetween: () => [] },
+      confirmLeadership: async () => {},
+    },
     deleteRecords: async (offset: number) => Object.assign(partition, { start: offset }),
   }
   const options = {
@@ -21,9 +26,10 @@ t.test('a leader trims no open transaction, and no topic that has left the snaps
   }
   const tieredSnapshots = { limitLogStart: async (_: unknown, offset: number) => offset }
   const offsets = new PeerOffsets({ ...options, tieredSnapshots } as unknown as PeerOffsetsOptions)
-  await offsets.advanceLogStart(id, 7)
+  const { fence } = await offsets.fenceTrims(id, 0)
+  await offsets.advanceLogStart(id, 7, fence)
   t.equal(partition.start, 4)
   Object.assign(partition, { lastStableOffset: 9, settings: { cleanupPolicy: 'compact' } })
-  await t.rejects(offsets.advanceLogStart(id, 7), { code: 'POLICY_VIOLATION' })
+  await t.rejects(offsets.advanceLogStart(id, 7, fence), { code: 'POLICY_VIOLATION' })
   t.equal(partition.start, 4)
 })

@@ -212,18 +212,3 @@ t.test("the jump of a leader's clock does not end the period", (t) =>
     t.equal(await cluster.withClient(logStart), 0)
   }),
 )
-
-t.test('below feature level 7, snapshots trim at once and nothing can be undone', (t) =>
-  SimulatedCluster.run({ brokers: 1, settings: { featureLevelMax: 6 } }, async (cluster) => {
-    await cluster.start()
-    await cluster.createTopic('carts', 1, snapshot)
-    await cluster.produce('carts', ['a'])
-    const refusals = await cluster.withClient(async (client) => {
-      await save(client, 1)
-      const calls = [discard(client, 1), client.admin().alterConfigs(resource, configs)]
-      return await Promise.all(calls.map((call) => call.catch(String)))
-    })
-    t.match(refusals, [/feature level 7/, /feature level 7/])
-    t.equal(await cluster.withClient(logStart), 1)
-  }),
-)

@@ -237,22 +237,3 @@ t.test('a replica that is lost while a reassignment copies it is copied again', 
     t.equal(await cluster.produce('orders', ['b']), 1, 'both new replicas count')
   }),
 )
-
-t.test('a data directory of a release without an inventory is protected from its first start on', (t) =>
-  SimulatedCluster.run({ brokers: 3, settings: { featureLevelMax: 2 } }, async (cluster) => {
-    await cluster.start()
-    const directory = await cluster.createTopic('orders', 3)
-    await cluster.produce('orders', ['a'])
-    await cluster.stop(2)
-    await cluster.remove(2, 'inventory')
-    await cluster.createTopic('meanwhile', 3)
-    await cluster.stop(1, 3)
-    for (const id of cluster.ids) cluster.machine(id).featureLevelMax = Infinity
-    await cluster.start()
-    cluster.machine(2).kill()
-    cluster.assertNoAlarm(t)
-    await cluster.remove(2, directory)
-    await cluster.start(2)
-    await cluster.until(() => cluster.eventsOf(2, 'partition.repaired').length === 1)
-  }),
-)

@@ -14,16 +14,12 @@ t.test("an emptied partition has the size 0 for Kafka's clients, and its disk sp
     for (let before = 1; before <= 400; before++)
       await admin.deleteRecords([{ topic: 'jobs', partition: 0, before }])
     await sleep('15s')
-    const sizeFor = async (softwareVersion: string) => {
-      const plain = new Cluster({ ...settingsOf({ bootstrap: cluster.bootstrap }), softwareVersion })
-      const { results } = await plain.request('any', DescribeLogDirs, {
-        topics: [{ topic: 'jobs', partitions: [0] }],
-      })
-      plain.close()
-      return results[0]?.topics[0]?.partitions[0]?.partitionSize ?? -1
-    }
-    t.strictSame([await sizeFor('0.7.0'), await sizeFor('0.9.0')], [0, 0])
-    t.ok((await sizeFor('0.8.0')) > 0, 'the client of 0.8 gets the disk space without asking')
+    const plain = new Cluster(settingsOf({ bootstrap: cluster.bootstrap }))
+    const { results } = await plain.request('any', DescribeLogDirs, {
+      topics: [{ topic: 'jobs', partitions: [0] }],
+    })
+    plain.close()
+    t.equal(results[0]?.topics[0]?.partitions[0]?.partitionSize, 0)
     const [directory] = await admin.describeLogDirs()
     t.ok(
       directory?.partitions.some(({ topic, bytes }) => topic === 'jobs' && bytes > 0),

@@ -6,7 +6,7 @@ import { startHandlers } from '../fixture.ts'
 
 const names = { clientSoftwareName: 'client', clientSoftwareVersion: '1' }
 
-function startAtLevel(level: number, maxLevel = 3) {
+function startAtLevel(level: number, maxLevel = 10) {
   const { ask, broker } = startHandlers()
   const finalized: [number, boolean][] = []
   const finalize = async (to: number, validateOnly: boolean) => void finalized.push([to, validateOnly])
@@ -20,10 +20,12 @@ function startAtLevel(level: number, maxLevel = 3) {
 }
 
 t.test('ApiVersions lists the supported ranges and the finalized levels', async (t) => {
-  const { ask } = startAtLevel(2)
+  const { ask } = startAtLevel(9)
   const newest = await ask(ApiVersions, 4, names)
   t.strictSame(newest?.finalizedFeatures, [
-    { name: 'lograft.version', minVersionLevel: 2, maxVersionLevel: 2 },
+    { name: 'group.version', minVersionLevel: 1, maxVersionLevel: 1 },
+    { name: 'lograft.version', minVersionLevel: 9, maxVersionLevel: 9 },
+    { name: 'share.version', minVersionLevel: 2, maxVersionLevel: 2 },
     { name: 'transaction.version', minVersionLevel: 2, maxVersionLevel: 2 },
   ])
   t.strictSame(
@@ -33,42 +35,42 @@ t.test('ApiVersions lists the supported ranges and the finalized levels', async 
   t.strictSame(
     (await ask(ApiVersions, 3, names))?.supportedFeatures,
     [
-      { name: 'lograft.version', minVersion: 1, maxVersion: 3 },
+      { name: 'lograft.version', minVersion: 1, maxVersion: 10 },
       { name: 'transaction.version', minVersion: 2, maxVersion: 2 },
     ],
     'older clients cannot read level 0',
   )
-  const higher = await startAtLevel(3).ask(ApiVersions, 4, names)
+  const higher = await startAtLevel(10).ask(ApiVersions, 4, names)
   t.ok(Number(higher?.finalizedFeaturesEpoch) > Number(newest?.finalizedFeaturesEpoch))
 })
 
 t.test(
   'UpdateFeatures finalizes lograft.version and accepts the current level of other features',
   async (t) => {
-    const { update, finalized } = startAtLevel(2)
+    const { update, finalized } = startAtLevel(9)
     t.match(await update(1, [['transaction.version', 2]]), {
       errorCode: 0,
       results: [{ feature: 'transaction.version', errorCode: 0 }],
     })
     t.strictSame(finalized, [])
-    t.match(await update(2, [['lograft.version', 3]], true), { errorCode: 0, errorMessage: null })
-    t.match(await update(0, [['lograft.version', 3]]), { errorCode: 0 })
+    t.match(await update(2, [['lograft.version', 10]], true), { errorCode: 0, errorMessage: null })
+    t.match(await update(0, [['lograft.version', 10]]), { errorCode: 0 })
     t.strictSame(finalized, [
-      [3, true],
-      [3, false],
+      [10, true],
+      [10, false],
     ])
   },
 )
 
 t.test('one invalid update refuses all', async (t) => {
-  const { update, finalized } = startAtLevel(2)
+  const { update, finalized } = startAtLevel(9)
   for (const [feature, level] of [
     ['transaction.version', 1],
     ['no.such', 1],
   ] as const) {
     t.match(
       await update(2, [
-        ['lograft.version', 3],
+        ['lograft.version', 10],
         [feature, level],
       ]),
       {
@@ -78,27 +80,19 @@ t.test('one invalid update refuses all', async (t) => {
     )
   }
   t.match(await update(2, [['lograft.version', 1]]), { errorMessage: /cannot be lowered/ })
-  t.match(await update(2, [['lograft.version', 4]]), { errorMessage: /only supports versions 1-3/ })
+  t.match(await update(2, [['lograft.version', 11]]), { errorMessage: /only supports versions 1-10/ })
   t.match(
     await update(2, [
-      ['lograft.version', 3],
-      ['lograft.version', 2],
+      ['lograft.version', 10],
+      ['lograft.version', 9],
     ]),
     { errorCode: errorCode('INVALID_REQUEST') },
   )
-  t.match(await startAtLevel(2).update(2, [['group.version', 1]]), {
-    errorMessage: /follows lograft.version/,
-  })
   t.strictSame(finalized, [])
 })
 
-t.test('share.version is 2 from level 5 on, and a script may still ask for 1', async (t) => {
-  const versionAt = async (level: number) =>
-    (await startAtLevel(level, 5).ask(ApiVersions, 4, names))?.finalizedFeatures.find(
-      ({ name }) => name === 'share.version',
-    )?.maxVersionLevel
-  t.strictSame([await versionAt(4), await versionAt(5)], [1, 2])
-  const { update } = startAtLevel(5, 5)
+t.test('a script may ask for share.version 1, although the cluster is at 2', async (t) => {
+  const { update } = startAtLevel(9)
   for (const version of [1, 2]) t.match(await update(2, [['share.version', version]]), { errorCode: 0 })
   t.match(await update(2, [['share.version', 0]]), { errorMessage: /cannot be lowered/ })
 })

@@ -2,7 +2,6 @@ import t from 'tap'
 import { AlterConfigs } from '../../../src/protocol/apis/alter-configs.ts'
 import { DescribeConfigs } from '../../../src/protocol/apis/describe-configs.ts'
 import { IncrementalAlterConfigs } from '../../../src/protocol/apis/incremental-alter-configs.ts'
-import { Node } from '../../support/node.ts'
 import { brokerType, outcome, startNode, topicType } from '../node-fixture.ts'
 
 const { node } = await startNode(t)
@@ -127,26 +126,3 @@ t.test(
     }
   },
 )
-
-t.test('configs that 82d36b2c cannot apply require feature level 4', async (t) => {
-  const earlier = await Node.start(t, { settings: { featureLevelMax: 3 } })
-  await earlier.createTopic('base')
-  const cases = [
-    [topicType, 'base', set('max.decompressed.message.bytes', '1000')],
-    [topicType, 'base', set('errors.deadletterqueue.group.enable', 'true')],
-    [topicType, 'base', set('remote.copy.lag.ms', '5')],
-    [topicType, 'base', set('remote.copy.lag.bytes', '5')],
-    [topicType, 'base', set('preallocate', 'true')],
-    [brokerType, '', set('max.decompressed.message.bytes', '1000')],
-    [brokerType, '', set('log.remote.copy.lag.ms', '5')],
-    [brokerType, '1', set('replica.alter.log.dirs.io.max.bytes.per.second', '1000')],
-    [brokerType, '1', set('group.consumer.assignor.offload.enable', 'false')],
-    [brokerType, '1', set('errors.deadletterqueue.topic.name.prefix', 'dead.')],
-  ] as const
-  for (const [resourceType, resourceName, config] of cases) {
-    const request = { resources: [{ resourceType, resourceName, configs: [config] }], validateOnly: true }
-    t.match((await node.ask(IncrementalAlterConfigs, request)).responses, [{ errorCode: 0 }], config.name)
-    const { responses } = await earlier.ask(IncrementalAlterConfigs, request)
-    t.match(responses, [{ errorCode: 40, errorMessage: /feature level 4/ }], config.name)
-  }
-})

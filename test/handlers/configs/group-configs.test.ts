@@ -61,14 +61,6 @@ t.test('invalid group configs are rejected with their cause', async (t) => {
   t.match(await alterGroup(node, 'second', valid), { error: 'POLICY_VIOLATION' })
 })
 
-t.test('below feature level 3 no group config can be set', async (t) => {
-  const node = await Node.start(t, { settings: { featureLevelMax: 2 } })
-  t.match(await alterGroup(node, 'g', { 'share.auto.offset.reset': 'earliest' }), {
-    error: 'UNSUPPORTED_VERSION',
-    message: /requires feature level 3/,
-  })
-})
-
 t.test('stored values are clamped to the bounds of the broker, and durations are parsed', async (t) => {
   const share = (name: string, value: string) => groupConfigOf(new Settings(), new Map([[name, value]])).share
   t.equal(share('share.record.lock.duration.ms', '1000').recordLockDurationMs, 15_000)

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import t from 'tap'
-import { newestLevel } from '../../../src/machines/cluster/features.ts'
+import { baseLevel, newestLevel } from '../../../src/machines/cluster/features.ts'
 import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
 import { CreatePartitions } from '../../../src/protocol/apis/create-partitions.ts'
 import { CreateTopics } from '../../../src/protocol/apis/create-topics.ts'
@@ -62,7 +62,7 @@ const writing = fc.record({
   skipsEmpty: fc.boolean(),
 })
 
-for (let level = 3; level <= newestLevel; level++) {
+for (let level = baseLevel; level <= newestLevel; level++) {
   t.test(`feature level ${level}`, async (t) => {
     const node = await Node.start(t, { settings: { featureLevelMax: level } })
     const tools = new KafkaTools(await node.client)

@@ -37,7 +37,6 @@ t.test(
       'out of sync': ({ replica }) => Object.assign(replica, { inSync: [1] }),
       'not alive': ({ broker }) => Object.assign(broker, { isAlive: () => false }),
       "without the client's listener": ({ broker }) => Object.assign(broker, { endpoint: () => undefined }),
-      'perhaps of an earlier release': ({ broker }) => Object.assign(broker.image, { finalizedLevel: 0 }),
       'in the rack of the leader': ({ broker: { image } }) =>
         Object.assign(image, { brokers: new Map([1, 2].map((id) => [id, { id, rack: 'b' }])) }),
     }

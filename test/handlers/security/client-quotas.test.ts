@@ -80,15 +80,6 @@ t.test('what could not be enforced is rejected with its reason', async (t) => {
     t.match(await alter(node, entity, quotas), { error: 'INVALID_REQUEST', message })
 })
 
-t.test('below feature level 3 no quota can be set', async (t) => {
-  const node = await Node.start(t, { settings: { featureLevelMax: 2 } })
-  t.match(await alter(node, 'user=a', { producer_byte_rate: 1 }), {
-    error: 'UNSUPPORTED_VERSION',
-    message: /requires feature level 3, and this cluster is at level [12]: .*lograft cluster upgrade/,
-  })
-  t.match(await describeAll(node), { errorCode: 0, entries: { length: 0 } })
-})
-
 t.test("entities and values are listed in Kafka's order, whatever the order of the request", async (t) => {
   const node = await Node.start(t)
   const entity = ['user', 'client-id'].map((entityType) => ({ entityType, entityName: 'a' }))

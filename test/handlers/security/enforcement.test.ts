@@ -5,6 +5,7 @@ import { encodeAclFilter } from '../../../src/protocol/acl-codes.ts'
 import { AddPartitionsToTxn } from '../../../src/protocol/apis/add-partitions-to-txn.ts'
 import { AlterShareGroupOffsets } from '../../../src/protocol/apis/alter-share-group-offsets.ts'
 import { AlterSnapshots, snapshotActions } from '../../../src/protocol/apis/alter-snapshots.ts'
+import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
 import { ConditionalProduce } from '../../../src/protocol/apis/conditional-produce.ts'
 import { DeleteAcls } from '../../../src/protocol/apis/delete-acls.ts'
 import { DeleteRecords } from '../../../src/protocol/apis/delete-records.ts'
@@ -17,6 +18,7 @@ import { ImportRecords } from '../../../src/protocol/apis/import-records.ts'
 import { InitProducerId } from '../../../src/protocol/apis/init-producer-id.ts'
 import { Metadata } from '../../../src/protocol/apis/metadata.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
+import { versionWithMigration } from '../../../src/protocol/migrations.ts'
 import { turns } from '../../server/world.ts'
 import { batchOf } from '../fixture.ts'
 import { Member } from '../share/member.ts'
@@ -216,6 +218,10 @@ t.test('saving a snapshot, or holding the log for one, needs Read as well as Wri
 
 t.test('ImportRecords needs ClusterAction as well as Write, and Delete to delete records', async (t) => {
   const [own, other] = [await admin.createTopic('imported'), await admin.createTopic('not-imported')]
+  await ann.ask(ApiVersions, {
+    clientSoftwareName: 'lograft',
+    clientSoftwareVersion: versionWithMigration('1', 'a'),
+  })
   const importInto = async (topicId: string, logStartOffset = 0) => {
     const partitions = [{ index: 0, expectedEnd: 0, endOffset: 5, logStartOffset, records: [] }]
     return errorsOf(await ann.ask(ImportRecords, { timeoutMs: 1000, topics: [{ topicId, partitions }] }))
@@ -228,6 +234,7 @@ t.test('ImportRecords needs ClusterAction as well as Write, and Delete to delete
   t.strictSame(await importInto(other, 5), [denied])
   await grant(admin, { resourceName: 'not-imported', operation: 'Delete' })
   t.strictSame(await importInto(other, 5), [])
+  await ann.ask(ApiVersions, { clientSoftwareName: 'lograft', clientSoftwareVersion: '1' })
   await admin.ask(DeleteAcls, {
     filters: [encodeAclFilter({ operation: 'ClusterAction', principal: 'User:ann' })],
   })

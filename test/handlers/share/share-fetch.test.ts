@@ -3,7 +3,6 @@ import { AlterClientQuotas } from '../../../src/protocol/apis/alter-client-quota
 import { ShareFetch } from '../../../src/protocol/apis/share-fetch.ts'
 import { baseOffset } from '../../../src/records/batch.ts'
 import { batchPositions } from '../../../src/records/scan.ts'
-import { Node } from '../../support/node.ts'
 import { alterGroup } from '../configs/group-configs.ts'
 import { unknownId } from '../node-fixture.ts'
 import { Member } from './member.ts'
@@ -189,13 +188,6 @@ t.test('a group that does not exist gets no records', async (t) => {
   const stranger = await queue.member('a')
   t.equal(await stranger.fetch({ groupId: 'unknown', ...brief }), 'UNKNOWN_SERVER_ERROR')
   t.match(stranger.response?.responses[0]?.partitions[0]?.errorMessage, /Group unknown not found/)
-})
-
-t.test('below feature level 3 there are no share sessions', async (t) => {
-  const node = await Node.start(t, { settings: { featureLevelMax: 2 } })
-  const member = new Member(node, { groupId, memberId: 'a' }, await node.createTopic('jobs'))
-  t.equal(await member.fetch(), 'UNSUPPORTED_VERSION')
-  t.equal(await member.acknowledge(''), 'UNSUPPORTED_VERSION')
 })
 
 t.test('version 1 has neither acquire modes nor renewals', async (t) => {

@@ -4,7 +4,6 @@ import { append, Bench, directory, flush, startEpoch } from '../fixture.ts'
 
 t.test('the format of the journal', async (t) => {
   const place = { offset: 90, position: 97, epoch: 3 }
-  const disks = ['', '11111111-2222-4333-8444-555555555555']
   const golden: [string, ControlLogRecord][] = [
     [
       '0000001d 4e16f227 00 000000000000005a 0000000000000061 00000003 000000000000005b',
@@ -18,17 +17,6 @@ t.test('the format of the journal', async (t) => {
     [
       '0000001d 5396d9b9 03 000000000000005a 0000000000000061 00000003 000000000000005b',
       { kind: 'controlEntry', placed: { ...place, controlEntry: { kind: 'logStart', offset: 91 } } },
-    ],
-    [
-      `00000043 0b7db644 02 000000000000005a 0000000000000061 00000003 0001 00000001 0001 00000002
-        0002 00000000000000000000000000000000 11111111222243338444555555555555`,
-      {
-        kind: 'controlEntry',
-        placed: {
-          ...place,
-          controlEntry: { kind: 'voters', voters: [1], outgoing: [2], revision: 0, disks },
-        },
-      },
     ],
     [
       `0000002d 82221f7b 05 000000000000005a 0000000000000061 00000003 00000007 0001 0000000380000003
@@ -50,12 +38,25 @@ t.test('the format of the journal', async (t) => {
   }
 })
 
+t.test('the disk ids that earlier releases have stored with the voters are skipped', async (t) => {
+  const hex = `00000043 0b7db644 02 000000000000005a 0000000000000061 00000003 0001 00000001 0001 00000002
+    0002 00000000000000000000000000000000 11111111222243338444555555555555`
+  const stored = Buffer.from(hex.replace(/\s/g, ''), 'hex')
+  const controlEntry = { kind: 'voters', voters: [1], outgoing: [2], revision: 0 } as const
+  const entry = {
+    kind: 'controlEntry',
+    placed: { offset: 90, position: 97, epoch: 3, controlEntry },
+  } as const
+  t.same(decodeEntry(stored, 0), { entry, next: stored.length })
+  const withoutDisks = Buffer.concat([stored.subarray(8, -34), Buffer.alloc(2)])
+  t.same(encodeEntry(entry).subarray(8), withoutDisks)
+})
+
 t.test('a log without records still knows its epoch and its voters, also after a restart', async (t) => {
   const bench = new Bench()
   let log = await bench.open()
-  const disks = ['', '11111111-2222-4333-8444-555555555555', '', '']
   startEpoch(log, 4)
-  log.appendControlEntry({ kind: 'voters', voters: [1, 5], outgoing: [1, 2], revision: 0, disks }, 4)
+  log.appendControlEntry({ kind: 'voters', voters: [1, 5], outgoing: [1, 2], revision: 0 }, 4)
   for (let i = 0; i < 20; i++) append(log, { count: 2 })
   await flush(log)
   await log.advanceLogStart(40)
@@ -68,7 +69,7 @@ t.test('a log without records still knows its epoch and its voters, also after a
     t.equal(log.epochBefore(42), 4, how)
     t.match(
       log.controlEntriesBetween(0, 99).at(-1)?.controlEntry,
-      { kind: 'voters', voters: [1, 5], outgoing: [1, 2], revision: 0, disks },
+      { kind: 'voters', voters: [1, 5], outgoing: [1, 2], revision: 0 },
       how,
     )
   }

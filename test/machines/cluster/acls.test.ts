@@ -9,13 +9,6 @@ const aclsOf = (length: number, prefix = 'topic') =>
   Array.from({ length }, (_, at) => aclOf({ resourceName: `${prefix}${at}` }))
 const stateOf = (acls: AclIndex) => ({ ...emptyClusterState(), finalizedLevel: 3, acls })
 
-t.test('no ACL is created before feature level 3', async (t) => {
-  t.throws(() => createAcls(emptyClusterState(), { type: 'createAcls', acls: [aclOf()] }), {
-    code: 'UNSUPPORTED_VERSION',
-    detail: /lograft cluster upgrade/,
-  })
-})
-
 t.test('the number and the size of ACLs are bounded', async (t) => {
   const full = stateOf(Object.defineProperty(new AclIndex([aclOf()]), 'size', { value: aclsMax }))
   t.throws(() => createAcls(full, { type: 'createAcls', acls: aclsOf(1) }), { code: 'POLICY_VIOLATION' })

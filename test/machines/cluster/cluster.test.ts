@@ -344,8 +344,6 @@ t.test(
     t.same(cluster.image.decode(cluster.image.encode(state)), state, 'an image holds all of it')
     reassign([3, 4, 1])
     t.equal(members(), '3.4 4.3 1 2', 'a broker that left and came back has a new incarnation')
-    ask(state, { type: 'finishReassignment', topicId, index: 0, reassignmentId: 0 })
-    t.ok(orders.reassignments.has(0), 'a leader of the previous release finishes nothing')
     finish(4)
     reassign([4, 3, 1])
     t.equal(orders.reassignments.size, 0, 'another order needs nobody')
@@ -365,9 +363,15 @@ t.test('a reassignment that is in progress at level 4 exchanges its id for a rev
   ask(state, topic('orders', { replicationFactor: 2 }))
   const orders = state.topics.byName('orders')
   if (orders === undefined) throw new Error('the topic was not created')
-  ask(state, { type: 'reassignPartition', topicId: orders.id, index: 0, replicas: [2] })
-  t.equal(orders.reassignments.get(0)?.id, 1)
-  ask(state, { type: 'finalizeLevel', level: 4, absent: [1], validateOnly: false })
+  cluster.apply(state, {
+    type: 'reassignmentStarted',
+    topicId: orders.id,
+    index: 0,
+    id: 1,
+    from: [1, 2],
+    to: [2],
+  })
+  cluster.apply(state, { type: 'levelFinalized', level: 4 })
   t.equal(orders.reassignments.get(0)?.id, 0, 'later placements are replicated without an id')
   ask(state, { type: 'finishPlacement', topicId: orders.id, index: 0, revision: 1 })
   t.same(orders.placements[0], [2])

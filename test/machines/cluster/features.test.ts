@@ -2,7 +2,7 @@ import t from 'tap'
 import { registerBroker } from '../../../src/machines/cluster/brokers.ts'
 import { cluster } from '../../../src/machines/cluster/cluster.ts'
 import type { ClusterCommand } from '../../../src/machines/cluster/commands.ts'
-import { isEnabled } from '../../../src/machines/cluster/features.ts'
+import { baseLevel, newestLevel } from '../../../src/machines/cluster/features.ts'
 import type { RegisteredBroker } from '../../../src/machines/cluster/state.ts'
 
 function controller() {
@@ -25,9 +25,10 @@ function controller() {
 t.test(
   'below level 3, endpoints are recorded again, because an earlier release drops them from its image',
   async (t) => {
-    const changesOf = (maxLevel: number, protocol: string) => {
+    const changesOf = (level: number, protocol: string) => {
       const { state, register } = controller()
-      register(1, maxLevel)
+      register(1, baseLevel)
+      state.finalizedLevel = level
       const endpoints = [{ name: 'A', protocol, host: 'host', port: 1 }]
       const known = { ...(state.brokers.get(1) as RegisteredBroker), endpoints }
       state.brokers.set(1, known)
@@ -39,24 +40,33 @@ t.test(
 
 t.test('a level is finalized only when every registered broker supports it', async (t) => {
   const { state, register, finalize } = controller()
-  register(1, 0)
-  register(2, 3)
-  t.match(finalize(3), { refused: 'INVALID_UPDATE_VERSION', detail: /broker 1 does not support/ })
-  register(1, 3)
-  t.match(finalize(2), { refused: 'INVALID_UPDATE_VERSION' }, 'releases of level 2 could not read the change')
-  t.match(finalize(3, true), { reply: null })
-  t.notOk(isEnabled(state, 'finalizedLevels'))
-  t.equal(cluster.image.encode(state).readUInt16BE(0), 0, 'the image keeps the layout of older releases')
+  register(1, baseLevel)
+  register(2, newestLevel)
+  t.match(finalize(newestLevel), { refused: 'INVALID_UPDATE_VERSION', detail: /broker 1 does not support/ })
+  register(1, newestLevel)
+  t.match(finalize(newestLevel, true), { reply: null })
+  t.equal(state.finalizedLevel, baseLevel)
 
-  t.match(finalize(3), { reply: null })
-  t.ok(isEnabled(state, 'finalizedLevels'))
-  t.equal(cluster.image.decode(cluster.image.encode(state)).finalizedLevel, 3)
-  t.match(register(3, 0), { refused: 'UNSUPPORTED_VERSION', detail: /upgrade that broker/ })
+  t.match(finalize(newestLevel), { reply: null })
+  t.equal(cluster.image.decode(cluster.image.encode(state)).finalizedLevel, newestLevel)
+  t.match(register(3, baseLevel), { refused: 'UNSUPPORTED_VERSION', detail: /upgrade that broker/ })
 })
+
+t.test(
+  'older data keeps the layout of its image until it is raised, to the base level at least',
+  async (t) => {
+    const { state, register, finalize } = controller()
+    register(1, newestLevel)
+    Object.assign(state, { finalizedLevel: 0, foundingLevel: 0 })
+    t.equal(cluster.image.encode(state).readUInt16BE(0), 0)
+    t.match(finalize(baseLevel - 1), { refused: 'INVALID_UPDATE_VERSION' })
+    t.match(finalize(baseLevel), { reply: null })
+  },
+)
 
 t.test('a new cluster starts at the level of its first broker, and a level is never lowered', async (t) => {
   const { state, register, finalize } = controller()
-  register(1, 4)
-  t.equal(state.finalizedLevel, 4)
-  t.match(finalize(3), { refused: 'INVALID_UPDATE_VERSION' })
+  register(1, newestLevel)
+  t.equal(state.finalizedLevel, newestLevel)
+  t.match(finalize(baseLevel), { refused: 'INVALID_UPDATE_VERSION' })
 })

@@ -27,16 +27,9 @@ t.test(
   },
 )
 
-t.test(
-  'below feature level 4 no topic is tiered, and the store is recorded at every registration',
-  async (t) => {
-    const state = cluster.empty()
-    ask(state, withStore(1))
-    state.finalizedLevel = 3
-    t.match(createTopic(state, 'orders', { configs }), {
-      refused: 'INVALID_CONFIG',
-      detail: /requires feature level 4/,
-    })
-    t.equal(cluster.decide(state, withStore(1), { wallMs: 0, monotonicMs: 0 }, 7).changes.length, 1)
-  },
-)
+t.test('below feature level 4 the store is recorded at every registration', async (t) => {
+  const state = cluster.empty()
+  ask(state, withStore(1))
+  state.finalizedLevel = 3
+  t.equal(cluster.decide(state, withStore(1), { wallMs: 0, monotonicMs: 0 }, 7).changes.length, 1)
+})

@@ -14,7 +14,7 @@ import {
   encodeCommand,
   type ForwardedCommand,
 } from '../../../src/machines/cluster/command-codec.ts'
-import { newestLevel } from '../../../src/machines/cluster/features.ts'
+import { baseLevel, newestLevel } from '../../../src/machines/cluster/features.ts'
 import type { ClusterState } from '../../../src/machines/cluster/state.ts'
 import type { Acl, AclFilter } from '../../../src/protocol/acl.ts'
 import fc from '../../support/fast-check.ts'
@@ -91,7 +91,9 @@ const scramCredential = fc
   .record({ ...scramName, iterations: numberOf(4096), salt: key, storedKey: key, serverKey: key })
   .map((credential) => ({ ...credential }))
 
-const commands: fc.Arbitrary<ForwardedCommand> = fc.oneof(
+type Command = ForwardedCommand | { readonly type: 'retireBroker'; readonly id: number }
+
+const commands: fc.Arbitrary<Command> = fc.oneof(
   command('registerBroker', {
     id: numberOf(1, 2, 3, 4),
     diskId: mostly(fc.constant(uuidOf(9)), topicId),
@@ -170,7 +172,6 @@ const commands: fc.Arbitrary<ForwardedCommand> = fc.oneof(
   command('reassignPartition', { topicId, index, replicas: fc.option(replicas), keepsFactor: rarely }),
   command('replaceMembers', { topicId, index, members: listOf(numberOf(1, 2, 3, 2 ** 31 + 2)) }),
   command('finishPlacement', { topicId, index, revision: numberOf(1, 2) }),
-  command('finishReassignment', { topicId, index, reassignmentId: numberOf(1, 2) }),
   fc.oneof(
     command('deleteTopic', { id: topicId, epochFloor: fc.nat(3) }),
     command('allocateProducerIds', { count: numberOf(1000) }),
@@ -257,7 +258,8 @@ const exchangeDisk = command('exchangeDisk', {
 })
 
 /** A command reaches the controller as the codec delivers it, unless the sender rejects it. */
-function forwarded(command: ForwardedCommand) {
+function forwarded(command: Command) {
+  if (command.type === 'retireBroker') return command
   return unlessRefused(() => decodeCommand(encodeCommand(command))) ?? ({ type: 'idle' } as const)
 }
 
@@ -269,7 +271,7 @@ for (const [title, maxLevel, sent] of [
     newestLevel,
     fc.oneof({ arbitrary: commands, weight: 40 }, setControllers, exchangeDisk),
   ],
-  ['another broker, before a level is finalized', 0, commands.map(forwarded)],
+  ['another broker, at the previous level', baseLevel, commands.map(forwarded)],
 ] as const) {
   t.test(
     `whatever the controller accepts from ${title} applies on every broker and survives an image`,
@@ -294,9 +296,7 @@ for (const [title, maxLevel, sent] of [
           'producerIdsAllocated',
           'partitionPlaced',
           'tieredTopicDiscarded',
-          ...(maxLevel === newestLevel
-            ? (['tieredTopicForgotten'] as const)
-            : (['reassignmentStarted', 'reassignmentFinished'] as const)),
+          ...(maxLevel === newestLevel ? (['tieredTopicForgotten'] as const) : []),
         ],
         runs: 200,
       })
@@ -310,7 +310,7 @@ t.test('every value that the controller accepts for a setting can be applied', a
   assertAlwaysApplies(t, {
     ...subject,
     setup: [
-      registration(1, 0),
+      registration(1, newestLevel),
       {
         ...{ type: 'createTopic', name: 'a', freshId: uuidOf(1), partitions: 1, replicationFactor: 1 },
         ...{ assignment: null, configs: new Map(), validateOnly: false, partitionsMax: 100, unreachable: [] },
@@ -324,6 +324,7 @@ t.test('every value that the controller accepts for a setting can be applied', a
     }),
     changeTypes: [
       'clusterFormed',
+      'levelFinalized',
       'brokerRegistered',
       'topicCreated',
       'topicConfigsChanged',

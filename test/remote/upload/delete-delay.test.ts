@@ -203,24 +203,6 @@ t.test('by default, a copy that runs beside a stopped original deletes none of i
   }),
 )
 
-t.test('a cluster that began at level 5 has the default of new clusters', (t) =>
-  TieredCluster.run(
-    { brokers: 1, hasDefaultDelay: true, settings: { featureLevelMax: 5 } },
-    async (tier, cluster) => {
-      await tier.produce(3 * perSegment + 1)
-      await tier.settle()
-      await cluster.stop()
-      await tier.startWith(1, { featureLevelMax: 6 })
-      await cluster.withClient((client) => client.admin().updateFeatures({ 'lograft.version': 6 }))
-      const { keys } = tier
-      await tier.deleteRecords(-1)
-      await cluster.pass(8000)
-      t.strictSame(tier.keys, keys)
-      t.equal(await delayOf(tier), '86400000')
-    },
-  ),
-)
-
 for (const [isSet, isFull] of [
   [false, true],
   [true, true],

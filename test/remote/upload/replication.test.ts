@@ -8,8 +8,8 @@ import { parseObjectKey } from '../../../src/log/state/object-key.ts'
 import { restoreManifest } from '../../../src/replica/restore-manifest.ts'
 import { noStoreFaults } from '../../../src/testkit/world/sim-object-store.ts'
 import { hostOf } from '../../support/machine.ts'
-import { SimulatedCluster } from '../../support/simulated-cluster.ts'
-import { intervalMs, perSegment, TieredCluster, tieredSettings } from './fixture.ts'
+import type { SimulatedCluster } from '../../support/simulated-cluster.ts'
+import { intervalMs, perSegment, TieredCluster } from './fixture.ts'
 
 function isolate(cluster: SimulatedCluster, id: number): void {
   for (const other of cluster.ids.filter((one) => one !== id)) {
@@ -248,35 +248,6 @@ t.test(
       }
       t.ok(keys.every((key) => tier.store.objects.has(key)))
     }),
-)
-
-t.test('below feature level 4 no topic is tiered, and after the upgrade an old topic is', (t) =>
-  SimulatedCluster.run({ brokers: 3, settings: { featureLevelMax: 3 } }, async (cluster) => {
-    const tier = new TieredCluster(cluster)
-    const start = () => Promise.all(cluster.ids.map((id) => tier.startWith(id, tieredSettings)))
-    await start()
-    await t.rejects(tier.createTopic(3), /feature level 4/)
-    await tier.createTopic(3, { 'remote.storage.enable': 'false' })
-    await tier.produce(4 * perSegment + 1)
-    await tier.deleteRecords(perSegment + 1)
-    await cluster.pass(2 * intervalMs)
-    t.equal(tier.manifest.revision, 0)
-    await cluster.stop()
-    for (const machine of cluster.machines) machine.featureLevelMax = 4
-    await start()
-    await cluster.until(() =>
-      tier
-        .broker(1)
-        .finalization.finalize(4, false)
-        .then(
-          () => true,
-          () => false,
-        ),
-    )
-    await tier.alter({ 'remote.storage.enable': 'true' })
-    await tier.settle()
-    t.strictSame(await tier.recordsOn(), tier.sent.slice(perSegment + 1))
-  }),
 )
 
 t.test('a new replica gets the many control entries at the end of an idle partition', (t) =>

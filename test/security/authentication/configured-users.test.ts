@@ -103,30 +103,3 @@ t.test('an operator who has deleted all users gets back in by a reset', async (t
   t.ok(await accepts(brokers, 1, 'admin', 'rescue'))
   t.match(brokers.eventsOf(1, 'scram.reset'), [{ level: 'warn', message: /"admin".*remove/ }])
 })
-
-t.test('below feature level 3 a broker starts without credentials, and stores none', async (t) => {
-  const listeners = 'SASL_PLAINTEXT://127.0.0.1:0,PLAINTEXT://127.0.0.1:0'
-  const brokers = await RealTimeCluster.start(t, 1, {
-    settings: { ...settings, listeners, featureLevelMax: 2 },
-    controllers: 1,
-  })
-  t.ok(
-    brokers
-      .eventsOf(1, 'config.ignored')
-      .some(({ message }) => /initial.users has no effect.*cluster upgrade/.test(message)),
-  )
-  await t.rejects(brokers.client().admin().setScramCredential({ user: 'a', mechanism, password: 'x' }), {
-    code: 'UNSUPPORTED_VERSION',
-    message: /feature level 3/,
-  })
-  const restart = async () => {
-    await brokers.stop()
-    await brokers.start(1, { set: { featureLevelMax: '3' } })
-  }
-  await restart()
-  const admin = brokers.client().admin()
-  const [feature] = (await admin.describeFeatures()).filter(({ name }) => name.startsWith('lograft'))
-  await admin.updateFeatures({ [feature?.name ?? '']: 3 })
-  await restart()
-  t.ok(await accepts(brokers, 1, 'admin', 'first'), 'after the upgrade it does')
-})

@@ -6,7 +6,6 @@
 import { sharingHost } from '../../../src/base/hosts.ts'
 import { brokerOf } from '../../../src/base/member.ts'
 import { clusterLogName } from '../../../src/broker/partitions/internal-topics.ts'
-import { isEnabled } from '../../../src/machines/cluster/features.ts'
 import type { ClusterState } from '../../../src/machines/cluster/state.ts'
 import { DescribeBalancer } from '../../../src/protocol/apis/describe-balancer.ts'
 import { DrainBroker } from '../../../src/protocol/apis/drain-broker.ts'
@@ -79,11 +78,10 @@ export class Healing {
     this.#client.close()
   }
 
-  /** Also ends the drains and the upgrade that the faults have left. */
+  /** Also ends the drains that the faults have left. */
   async #notAtRest(): Promise<string | null> {
     const image = await imageOn(this.#options.cluster.stateChecker, 1)
     if (typeof image === 'string') return image
-    if (!isEnabled(image, 'balancer')) await this.#options.injector.upgrades.finalize()
     const balancer = await this.#client.any().ask(DescribeBalancer, {})
     if (balancer === null) return 'no answer'
     const unsteady = balancer.brokers.find(({ presence, isDraining }) => presence !== 'up' || isDraining)

@@ -6,7 +6,7 @@ import { type Bug, edit } from './bug.ts'
 
 const unrepaired = /^the repair of the damage/
 const onMinority = /is acknowledged on the disks/
-const scrubbed = { foundBy: 'scrubber', part: 'records', hasOldPeers: true } as const
+const scrubbed = { foundBy: 'scrubber', part: 'records', withholdsPatches: true } as const
 
 const compaction = {
   writers: 1,

@@ -14,7 +14,7 @@ export interface DamagePlan {
   readonly part: 'header' | 'records'
   readonly replicas: number
   /** Whether the peers serve no patches, so that only a full copy repairs the replica. */
-  readonly hasOldPeers?: boolean
+  readonly withholdsPatches?: boolean
   /** If set, the damage comes while as many disks are half replaced as a majority can do without. */
   readonly interrupted?: InterruptedCopy
 }

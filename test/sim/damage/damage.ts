@@ -22,7 +22,7 @@ const discoveryMs = 7000
 
 export async function damageLeader(
   parts: DamageParts,
-  { foundBy, part, replicas, interrupted, hasOldPeers = false }: DamagePlan,
+  { foundBy, part, replicas, interrupted, withholdsPatches = false }: DamagePlan,
 ): Promise<void> {
   const { context, cluster, injector, phases } = parts
   const { stateChecker } = cluster
@@ -90,7 +90,7 @@ export async function damageLeader(
     const replica = leaderOrProblem()
     if (typeof replica === 'string') return `the leader ${replica}`
     const replaced = voters.filter((voter) => !replica.member.membership.voters.includes(voter))
-    return haveSameMembers(replaced, hasOldPeers ? [victim, ...lost] : lost)
+    return haveSameMembers(replaced, withholdsPatches ? [victim, ...lost] : lost)
       ? null
       : `the replaced members are [${replaced.join(' ')}]`
   }

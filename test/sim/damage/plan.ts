@@ -23,7 +23,7 @@ function leaderPlanFor(seed: number): Plan {
       foundBy: replicas > 2 && !isReplacing && random.chance(0.5) ? 'follower' : 'scrubber',
       part: pick(['header', 'records'] as const, random),
       ...(isReplacing && { interrupted: pick(['metadata', 'partition', 'partition'] as const, random) }),
-      hasOldPeers: random.chance(0.5),
+      withholdsPatches: random.chance(0.5),
     },
   )
 }

@@ -1,7 +1,7 @@
 // @slow
 
 import t, { type Test } from 'tap'
-import { Admin, Cluster, Snapshots } from '../../../client/internal.ts'
+import { Admin, Snapshots } from '../../../client/internal.ts'
 import { errorCode } from '../../../src/base/error-codes.ts'
 import { clusterImage } from '../../../src/machines/cluster/image.ts'
 import { ExportCluster } from '../../../src/protocol/apis/export-cluster.ts'
@@ -114,22 +114,10 @@ t.test("no client discards a standby's snapshot, and no migration a live one", a
   await t.rejects(new Admin(migratingCluster(sides)).discardSnapshot({ ...first, offset: 2 }), refusal)
 })
 
-t.test('without a promotion, commands of 0.7 work unless their sender has begun a migration', async (t) => {
-  const { target } = await copied(t, false, { target: { security: { acls } } })
-  const cluster = new Cluster({
-    ...target.cluster.settings,
-    clientId: 'lograft-cli',
-    softwareVersion: '0.7.0',
-  })
-  t.teardown(() => cluster.close())
-  const writes: (() => Promise<unknown>)[] = [
-    () => new Admin(cluster).createAcls([{ ...noClusterAction, principal: 'User:ann' }]),
-    () => new Admin(cluster).alterConfigs({ type: 'topic', name: topic }, { 'segment.ms': '5000' }),
-    () => commit({ cluster }, 'billing', 1),
-  ]
-  for (const write of writes) await t.resolves(write())
-  await new Importer(cluster).checkBrokers()
-  for (const write of writes) await t.rejects(write(), refusal)
+t.test('an import that names no migration is refused', async (t) => {
+  const { target } = await copied(t, false)
+  const part = { expectedEnd: 0, endOffset: 0, logStartOffset: 0, records: [] }
+  await t.rejects(new Importer(target.cluster).import(await target.open(), part), /must name its migration/)
 })
 
 t.test('an agreement outlasts a restart of --follow, in any spelling', async (t) => {

@@ -4,7 +4,11 @@
 import t, { type Test } from 'tap'
 import { Admin, Cluster, Snapshots } from '../../../client/internal.ts'
 import { defaultKnobs } from '../../../src/config/knobs.ts'
-import { migrationOfVersion, migrationParameter } from '../../../src/protocol/migrations.ts'
+import {
+  migrationOfVersion,
+  migrationParameter,
+  versionWithMigration,
+} from '../../../src/protocol/migrations.ts'
 import { describeCopies, requestPromotion } from '../../../src/tools/cli/copies.ts'
 import { Importer } from '../../../src/tools/migrate/records/importer.ts'
 import { NameSelection } from '../../../src/tools/migrate/selection.ts'
@@ -51,10 +55,10 @@ t.test('after a promotion and a restart, the broker refuses every write of a mig
   await sides.target.admin.deleteTopics(['customers'])
   await sides.to.brokers[0]?.restart()
   const named = migratingCluster(sides)
-  const unnamed = new Cluster({ ...named.settings, clientId: 'lograft-cli', softwareVersion: '0.7.0' })
-  t.teardown(() => unnamed.close())
+  const unreported = new Cluster({ ...named.settings, softwareVersion: versionWithMigration('1', 'other') })
+  t.teardown(() => unreported.close())
   const log = await sides.target.open()
-  for (const cluster of [named, unnamed]) {
+  for (const cluster of [named, unreported]) {
     const admin = new Admin(cluster)
     const part = { expectedEnd: 2, endOffset: 2, logStartOffset: 0, records: [] }
     await t.rejects(new Importer(cluster).import(log, { ...part, endOffset: 3 }), refusal)

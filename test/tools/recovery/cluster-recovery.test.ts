@@ -96,20 +96,6 @@ t.test('two lost brokers are decommissioned one after the other', (t) =>
   }),
 )
 
-t.test(
-  'below feature level 3, where disks have no epochs, a second recovery is not taken for the first',
-  (t) =>
-    SimulatedCluster.run({ brokers: 3, settings: { featureLevelMax: 2 } }, async (cluster) => {
-      await cluster.start()
-      await loseMajority(cluster)
-      for (const _ of [1, 2]) await recoverOn(cluster, [1])
-      t.match(JSON.parse(String(cluster.files(1).get('identity.json'))), { recoveries: 2 })
-      cluster.machine(1).featureLevelMax = Infinity
-      await cluster.start(1)
-      t.strictSame(await cluster.consume('orders'), ['0 a'])
-    }),
-)
-
 t.test('old members are fenced as soon as they reach a survivor, also after they have served', (t) =>
   run(3, async (cluster) => {
     await cluster.start()

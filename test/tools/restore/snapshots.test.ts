@@ -256,12 +256,3 @@ t.test('a lost name returns from the store although a different one has saved fi
     t.strictSame([tier.leader.start, listed.map(({ offset }) => offset)], [3, [3]])
   }),
 )
-
-t.test('at feature level 4 no snapshot is uploaded, and none holds up the log start', (t) =>
-  TieredCluster.run({ ...single, settings: { featureLevelMax: 4 } }, async (tier, cluster) => {
-    await tier.produce(10)
-    await cluster.withClient((client) => client.snapshots.save(saved))
-    await tier.settle()
-    t.strictSame([tier.leader.start, tier.manifest.snapshots, partsIn(tier.store)], [7, undefined, []])
-  }),
-)

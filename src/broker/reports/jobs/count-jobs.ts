@@ -3,9 +3,7 @@
  * offsets that a group has fetched, and the leaders count the rest (docs/internals/services.md).
  */
 
-import { Refused } from '../../../base/errors.ts'
 import { groupBy } from '../../../base/maps.ts'
-import { isEnabled } from '../../../machines/cluster/features.ts'
 import { modernGroupOf } from '../../../machines/groups/lookup.ts'
 import { subscribedTopicsOf } from '../../../machines/groups/modern/group.ts'
 import {
@@ -52,9 +50,7 @@ export async function jobsOfGroup(broker: Broker, groupId: string): Promise<JobC
 
 /** @throws Refused, as `jobsOfGroup` */
 export async function talliesOfGroup(broker: Broker, groupId: string): Promise<Tally[]> {
-  const { coordinators, image } = broker
-  if (!isEnabled(image, 'jobQueues'))
-    throw new Refused('UNSUPPORTED_VERSION', 'job counts need feature level 5: run `lograft cluster upgrade`')
+  const { coordinators } = broker
   // This read fails on a coordinator that is deposed or still loading.
   await coordinators.readShareState(groupId)
   return coordinators.forGroup(groupId).query((state) => talliesOf(broker, state, groupId))
@@ -84,7 +80,7 @@ async function localTallies(broker: Broker): Promise<Tally[]> {
     [...state.groups].flatMap(([id, { modern }]) =>
       modern?.type === 'share' ? talliesOf(broker, state, id) : [],
     )
-  for (const coordinator of isEnabled(broker.image, 'jobQueues') ? broker.coordinators.all() : []) {
+  for (const coordinator of broker.coordinators.all()) {
     await broker.loopBudget.yieldIfSpent()
     if (coordinator.isReady) tallies.push(coordinator.query(talliesIn))
   }

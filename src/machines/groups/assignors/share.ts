@@ -12,10 +12,7 @@ import type { Assignment } from '../modern/partitions.ts'
 import { WorkCounter } from '../work-counter.ts'
 import { type Assignee, type Cohort, collectTargets, type PartitionKey, subscribersOf } from './assignor.ts'
 
-/**
- * A share group member requests this assignor to get all partitions of its topics. A broker of release 0.6 stores the
- * name, but assigns partitions as usual.
- */
+/** A share group member requests this assignor to get all partitions of its topics. */
 export const everyPartition = 'every-partition'
 
 /**

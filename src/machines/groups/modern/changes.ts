@@ -1,6 +1,6 @@
 /**
  * The replicated changes of consumer groups and share groups. Each concerns one member, or the epochs of the group,
- * so its size does not depend on the number of members. They require feature level 3.
+ * so its size does not depend on the number of members.
  */
 
 import type { Shape } from '../../../protocol/field.ts'
@@ -52,7 +52,6 @@ export type ModernChange =
       /** The assigned topics; null when they are those of the previous assignment. */
       readonly topics: readonly AssignedTopic[] | null
     }
-  /** This change and the next require feature level 6. */
   | ({ readonly type: 'startPositionStored'; readonly groupId: string } & StartPosition)
   | { readonly type: 'startPositionsForgotten'; readonly groupId: string; readonly topics: readonly string[] }
 

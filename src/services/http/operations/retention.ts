@@ -68,7 +68,7 @@ const Tombstones = Type.Object(
       Type.Object({
         nodeId: Type.Integer(),
         reason: Type.String({
-          description: "'offline', 'upgrade', 'replica unavailable', 'reassignment' or 'compaction'",
+          description: "'offline', 'replica unavailable', 'reassignment' or 'compaction'",
         }),
       }),
       { description: 'the brokers that keep removalOffset from advancing' },

@@ -256,10 +256,7 @@ function toStatus({
     underReplicated: having('underReplicated'),
     underMinInSync: having('underMinInSync'),
     withoutSpace: having('withoutSpace'),
-    ...storageProblemsOf(
-      storage,
-      (feature?.level ?? 0) >= featureLevels.storageReports ? [...known.keys()] : [],
-    ),
+    ...storageProblemsOf(storage, feature === undefined ? [] : [...known.keys()]),
     sharingHost: partitions.filter((one) => {
       const staying = one.replicas.filter((id) => removing.get(partitionName(one))?.includes(id) !== true)
       return sharingHost(registered, staying).length > 0

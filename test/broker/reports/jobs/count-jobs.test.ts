@@ -234,13 +234,3 @@ t.test('the counts of several leaders add up, and are incomplete without one', (
     })
   }),
 )
-
-t.test('jobs are not counted below feature level 5', (t) =>
-  SimulatedCluster.run({ brokers: 1, settings: { ...settings, featureLevelMax: 4 } }, async (cluster) => {
-    await cluster.start()
-    await t.rejects(
-      cluster.withClient((client) => client.admin().jobCounts(groupId)),
-      { code: 'UNSUPPORTED_VERSION' },
-    )
-  }),
-)

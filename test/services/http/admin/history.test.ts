@@ -133,46 +133,44 @@ t.test(
   },
 )
 
-for (const featureLevelMax of [3, 4]) {
-  t.test(`at level ${featureLevelMax}, a dead broker and a stall leave gaps`, (t) =>
-    run({ featureLevelMax }, async (cluster) => {
-      const groups = ['a', 'b', 'c']
-      for (const group of groups)
-        await cluster.withClient((client) => client.admin().resetOffsets(group, { topics: ['jobs'], to: 1 }))
-      // On a simulated network, sampling begins with the first request.
-      await statsOf(cluster)
-      await cluster.pass(15_000)
-      await cluster.produce('jobs', ['y'])
-      await cluster.pass(10_000)
-      cluster.machine(3).kill()
-      await cluster.pass(20_000)
-      await cluster.start(3)
-      await cluster.pass(20_000)
-      cluster.machine(1).pause()
-      await cluster.pass(30_000)
-      cluster.machine(1).resume()
-      await cluster.pass(45_000)
+t.test('a dead broker and a stall leave gaps', (t) =>
+  run({}, async (cluster) => {
+    const groups = ['a', 'b', 'c']
+    for (const group of groups)
+      await cluster.withClient((client) => client.admin().resetOffsets(group, { topics: ['jobs'], to: 1 }))
+    // On a simulated network, sampling begins with the first request.
+    await statsOf(cluster)
+    await cluster.pass(15_000)
+    await cluster.produce('jobs', ['y'])
+    await cluster.pass(10_000)
+    cluster.machine(3).kill()
+    await cluster.pass(20_000)
+    await cluster.start(3)
+    await cluster.pass(20_000)
+    cluster.machine(1).pause()
+    await cluster.pass(30_000)
+    cluster.machine(1).resume()
+    await cluster.pass(45_000)
 
-      for (const group of groups) t.strictSame(await lagsOf(cluster, group), [3, 4, null, 4, null, 4])
-      const { history } = await statsOf(cluster)
-      t.strictSame(
-        withoutRepeats(
-          history.map(({ lag, isLagPartial, isAfterGap }) => (isLagPartial || isAfterGap ? null : lag)),
-        ),
-        [9, 12, null, 12, null, 12],
-      )
-      t.strictSame(
-        history
-          .slice(0, 6)
-          .map((point) => (point.isLoadPartial ? null : Math.round(10 * point.recordsInPerSecond))),
-        [0, 1, null, 0, null, 0],
-        'rates are unknown when a broker leaves and returns',
-      )
-      t.strictSame(history.map(({ isAfterGap }) => isAfterGap).filter(Boolean), [true])
-      t.strictSame(cluster.eventsOf(1, 'http.failed'), [])
-    }),
-  )
-}
+    for (const group of groups) t.strictSame(await lagsOf(cluster, group), [3, 4, null, 4, null, 4])
+    const { history } = await statsOf(cluster)
+    t.strictSame(
+      withoutRepeats(
+        history.map(({ lag, isLagPartial, isAfterGap }) => (isLagPartial || isAfterGap ? null : lag)),
+      ),
+      [9, 12, null, 12, null, 12],
+    )
+    t.strictSame(
+      history
+        .slice(0, 6)
+        .map((point) => (point.isLoadPartial ? null : Math.round(10 * point.recordsInPerSecond))),
+      [0, 1, null, 0, null, 0],
+      'rates are unknown when a broker leaves and returns',
+    )
+    t.strictSame(history.map(({ isAfterGap }) => isAfterGap).filter(Boolean), [true])
+    t.strictSame(cluster.eventsOf(1, 'http.failed'), [])
+  }),
+)
 
 t.test('sampling creates no topic, follows a jump of the clock, and ends with the broker', (t) =>
   run({}, async (cluster) => {

@@ -255,17 +255,17 @@ t.test(
   async (t) => {
     const directory = await directoryFor(t)
     const config = join(directory, 'server.properties')
-    await writeFile(config, 'lograft.loop.window.ms=1000')
+    await writeFile(config, 'lograft.upgrade.auto.finalize=1000')
     const { child, outcome } = await startBroker(
       t,
-      ['--data-dir', directory, '--config', config, '--set', 'lograft.loop.window.ms=none'],
-      { LOGRAFT_LOGRAFT_LOOP_WINDOW_MS: '2000' },
+      ['--data-dir', directory, '--config', config, '--set', 'lograft.upgrade.auto.finalize=none'],
+      { LOGRAFT_LOGRAFT_UPGRADE_AUTO_FINALIZE: '2000' },
     )
     child.kill('SIGTERM')
     const { code, stderr } = await outcome
     t.equal(code, 0)
     t.equal(
-      stderr.match(/have no effect on lograft and can be removed: lograft\.loop\.window\.ms/g)?.length,
+      stderr.match(/have no effect on lograft and can be removed: lograft\.upgrade\.auto\.finalize/g)?.length,
       1,
     )
   },

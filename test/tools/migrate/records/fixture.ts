@@ -4,6 +4,7 @@ import type { Test } from 'tap'
 import type { TopicPartition } from '../../../../client/client.ts'
 import { Client, type ClientOptions, type ProducerOptions } from '../../../../client/client.ts'
 import { Cluster, settingsOf } from '../../../../client/internal.ts'
+import { versionWithMigration } from '../../../../src/protocol/migrations.ts'
 import type { ClusterOptions } from '../../../../src/testkit/embedded/embedded.ts'
 import { Importer } from '../../../../src/tools/migrate/records/importer.ts'
 import { LogClient, type OpenedLog } from '../../../../src/tools/migrate/records/log-client.ts'
@@ -31,13 +32,20 @@ const logger = { debug: quiet, info: quiet, warn: quiet, error: quiet }
 export class Side {
   readonly client: Client
   readonly cluster: Cluster
+  /** Its connections name a migration, as an import requires. */
+  readonly importing: Cluster
 
   constructor(t: Test, bootstrap: string | string[], more: Partial<ClientOptions> = {}) {
     const options = { bootstrap, retryBackoffMs: 5, retryBackoffMaxMs: 50, logger, ...more }
     this.client = new Client(options)
     this.cluster = new Cluster(settingsOf(options))
+    this.importing = new Cluster({
+      ...this.cluster.settings,
+      softwareVersion: versionWithMigration('1', 'test'),
+    })
     t.teardown(async () => {
       this.cluster.close()
+      this.importing.close()
       await this.client.close({ timeoutMs: 0 })
     })
   }
@@ -95,7 +103,7 @@ export class Side {
     hidden: { from: number; end: number }[] = [],
   ): Promise<void> {
     const log = await this.open()
-    await new Importer(this.cluster).import(log, {
+    await new Importer(this.importing).import(log, {
       expectedEnd: log.end,
       endOffset,
       logStartOffset,
@@ -116,7 +124,7 @@ export interface Sides {
 }
 
 export function copierFor({ source, target }: Sides, options: Partial<RecordCopierOptions> = {}) {
-  return new RecordCopier({ source: source.cluster, target: target.cluster, ...options })
+  return new RecordCopier({ source: source.cluster, target: target.importing, ...options })
 }
 
 /** Runs the copier once. Resolves with the final progress of each partition. */
