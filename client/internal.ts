@@ -31,7 +31,7 @@ export { type Address, formatAddress, parseBootstrap } from './base/address.ts'
 export { CancellationScope } from './base/cancellation-scope.ts'
 export { type DelayOptions, hasDelay, looksLikeDuration, withDelay } from './base/delay.ts'
 export { describeValue } from './base/describe-value.ts'
-export { asKafkaError, readError, refused, throwErrors } from './base/errors.ts'
+export { asKafkaError, refused, throwErrors } from './base/errors.ts'
 export { type HttpFetch, httpsFetch } from './base/https-fetch.ts'
 export { type KitCluster, publishKitCluster } from './base/kit-clusters.ts'
 export { mapConcurrently } from './base/map-concurrently.ts'
@@ -54,9 +54,7 @@ export {
   partitionsOf,
 } from './connection/metadata.ts'
 export { type AbortedTransaction, AbortedTransactions } from './consumer/aborted-transactions.ts'
-export { fetchPartition, nothingFetched } from './consumer/fetch-partition.ts'
 export { commitOffsets, outsideGroup, storedOffsets } from './consumer/group-offsets.ts'
-export { listOffsets } from './consumer/list-offsets.ts'
 export {
   type Content,
   hasOnlyHeaders,
@@ -76,6 +74,27 @@ export {
 } from './handlers/dead-letter-headers.ts'
 export { addMarks, epochEndOf, readMarks, type TopicMarks } from './handlers/dead-letter-marks.ts'
 export { Originals } from './handlers/dead-letter-originals.ts'
+export { fetchPartition, nothingFetched } from './partitions/fetch-partition.ts'
+export {
+  LeaderQueue,
+  type PartitionRoute,
+  type Query,
+  type QueryOutcome,
+  routeOf,
+  type SendQueries,
+  sendToLeaders,
+  withRoutes,
+} from './partitions/leader-queue.ts'
+export {
+  type Brokers,
+  type FetchedLog,
+  type FetchQuery,
+  fetchFromLeader,
+  listOffsetsAtLeader,
+  type OffsetQuery,
+  specialTimestamps,
+} from './partitions/leader-reads.ts'
+export { listOffsets } from './partitions/list-offsets.ts'
 export { partitionOfKey } from './producer/partitioner.ts'
 export { isSequenceGap } from './producer/produce-request.ts'
 export { registryUrls } from './registry/registry-credentials.ts'

@@ -17,7 +17,7 @@ import { distinctPartitions, groupByTopic, partitionName, type TopicPartition } 
 import type { Cluster } from '../connection/cluster.ts'
 import { partitionsOf } from '../connection/metadata.ts'
 import { commitOffsets, committedOffsets, outsideGroup } from '../consumer/group-offsets.ts'
-import { listOffsets } from '../consumer/list-offsets.ts'
+import { listOffsets } from '../partitions/list-offsets.ts'
 import { describeTopics } from './admin-topics.ts'
 import {
   checkGroupType,

@@ -1,5 +1,6 @@
 /** Calls about transactions: their states at the coordinators, and what partitions know of them (KIP-664). */
-import { addTo } from '../../src/base/maps.ts'
+
+import { groupBy } from '../../src/base/maps.ts'
 import { DescribeProducers } from '../../src/protocol/apis/describe-producers.ts'
 import { DescribeTransactions } from '../../src/protocol/apis/describe-transactions.ts'
 import { InitProducerId } from '../../src/protocol/apis/init-producer-id.ts'
@@ -8,6 +9,7 @@ import { WriteTxnMarkers } from '../../src/protocol/apis/write-txn-markers.ts'
 import { BrokerRefused, expectNoError, KafkaError, missingFromResponse } from '../base/errors.ts'
 import { groupByTopic, partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
+import { withRoutes } from '../partitions/leader-queue.ts'
 import { listTopics } from './admin-topics.ts'
 import { checkReadOptions } from './lenient-options.ts'
 
@@ -120,11 +122,7 @@ export function openTransactions(
   partitions: readonly TopicPartition[],
 ): Promise<OpenTransaction[]> {
   return cluster.retryUntilTopicExists('producers of partitions', async () => {
-    const byLeader = new Map<number, TopicPartition[]>()
-    for (const partition of partitions) {
-      const { leader } = await cluster.metadata.leader(partition.topic, partition.partition)
-      addTo(byLeader, leader, partition)
-    }
+    const byLeader = groupBy(await withRoutes(cluster, partitions), ({ route }) => route.leader)
     const lists = await Promise.all([...byLeader].map(([leader, list]) => producersAt(cluster, leader, list)))
     return lists.flat()
   })

@@ -1,7 +1,8 @@
 /** Requests about partitions, which only their leaders can serve. */
+import { KafkaError } from '../base/errors.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import { groupByLeader } from '../consumer/list-offsets.ts'
+import { sendToLeaders, withRoutes } from '../partitions/leader-queue.ts'
 import { itemResult, retryFailedItems } from './item-results.ts'
 
 /**
@@ -21,18 +22,19 @@ export async function requestFromLeaders<
 ): Promise<Map<string, Row>> {
   const found = new Map<string, Row>()
   await retryFailedItems(cluster, what, partitions, async (left) => {
-    const leaders = await groupByLeader(cluster, left)
-    const results = await Promise.all(
-      [...leaders].map(async ([leader, items]) => {
-        const rows = await request(leader, items)
-        return items.map((item, i) => {
-          const row = rows[i]
-          if (row?.errorCode === 0) found.set(partitionName(item), row)
-          return itemResult(item, row, `partition ${partitionName(item)}`)
-        })
-      }),
-    )
-    return results.flat()
+    const queries = await withRoutes(cluster, left)
+    const results = await sendToLeaders(cluster.scope, queries, async (leader, items) => {
+      const rows = await request(leader, items)
+      return items.map((item, i) => {
+        const row = rows[i]
+        if (row?.errorCode === 0) found.set(partitionName(item), row)
+        return itemResult(item, row, `partition ${partitionName(item)}`)
+      })
+    })
+    return results.map((result) => {
+      if (result instanceof KafkaError) throw result
+      return result
+    })
   })
   return found
 }

@@ -4,8 +4,8 @@ import { channels } from '../base/diagnostics.ts'
 import { asKafkaError, type KafkaError, LogTruncated, NoOffset, type Truncation } from '../base/errors.ts'
 import type { Position } from '../base/offsets.ts'
 import type { Cluster } from '../connection/cluster.ts'
+import { listOffsets } from '../partitions/list-offsets.ts'
 import { type ConsumerSettings, fromOf } from './consumer-settings.ts'
-import { listOffsets } from './list-offsets.ts'
 import { isOfDeletedTopic, type PartitionReader } from './partition-reader.ts'
 
 type OffsetReset = Exclude<ConsumerSettings['offsetReset'], 'none'>

@@ -4,9 +4,9 @@ import { NoOffset } from '../base/errors.ts'
 import type { Isolation, Position } from '../base/offsets.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
+import { listOffsets } from '../partitions/list-offsets.ts'
 import type { ConsumerSettings } from './consumer-settings.ts'
 import { committedOffsets } from './group-offsets.ts'
-import { listOffsets } from './list-offsets.ts'
 import { isOfDeletedTopic, type PartitionReader } from './partition-reader.ts'
 
 interface ReaderOffset {

@@ -5,7 +5,7 @@ import type { Admin } from '../admin/admin.ts'
 import { asKafkaError } from '../base/errors.ts'
 import { partitionName } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import { committedBatches, fetchPartition, nothingFetched } from '../consumer/fetch-partition.ts'
+import { committedBatches, fetchPartition, nothingFetched } from '../partitions/fetch-partition.ts'
 import {
   blocked,
   missing,

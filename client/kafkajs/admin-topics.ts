@@ -8,7 +8,7 @@ import { ListPartitionReassignments } from '../../src/protocol/apis/list-partiti
 import { zeroUuid } from '../../src/protocol/notation.ts'
 import { awaitLeaders, deleteRecords } from '../admin/admin-topics.ts'
 import type { Position } from '../base/offsets.ts'
-import { listOffsets } from '../consumer/list-offsets.ts'
+import { listOffsets } from '../partitions/list-offsets.ts'
 import {
   checkArray,
   checkConfigEntries,

@@ -1,7 +1,7 @@
 /** The `cluster` that assigners get, and from which tracers read the cluster id. */
 
 import { commitOffsets } from '../consumer/group-offsets.ts'
-import { listOffsets } from '../consumer/list-offsets.ts'
+import { listOffsets } from '../partitions/list-offsets.ts'
 import { describeGroups, fetchGroupOffsets } from './admin-groups.ts'
 import { alterPartitionReassignments, listPartitionReassignments } from './admin-topics.ts'
 import { specialOffsets } from './constants.ts'

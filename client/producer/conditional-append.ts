@@ -32,7 +32,7 @@ import { checkList, checkOptions, checkWholeNumber } from '../base/options.ts'
 import { checkPartition, checkTopic, partitionName, type TopicPartition } from '../base/partition.ts'
 import { estimateSize, type ProducerRecord, type RecordMetadata, toRecordContent } from '../base/record.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import { fetchPartition, nothingFetched } from '../consumer/fetch-partition.ts'
+import { fetchPartition, nothingFetched } from '../partitions/fetch-partition.ts'
 import type { TracedSend } from '../telemetry/instruments.ts'
 import type { ProducerSettings } from './producer-settings.ts'
 

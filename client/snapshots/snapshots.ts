@@ -27,7 +27,7 @@ import { checkPartition, partitionName, type TopicPartition, toTopicPartition } 
 import type { Cluster } from '../connection/cluster.ts'
 import { Consumer } from '../consumer/consumer.ts'
 import type { ConsumerOptions } from '../consumer/consumer-settings.ts'
-import { listOffsets } from '../consumer/list-offsets.ts'
+import { listOffsets } from '../partitions/list-offsets.ts'
 import { createProducer, Producer } from '../producer/producer.ts'
 import { readChunks, type SnapshotContent } from './content-chunks.ts'
 import { holdLog } from './log-hold.ts'

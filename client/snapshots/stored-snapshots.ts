@@ -19,8 +19,8 @@ import {
   fetchPartition,
   nothingFetched,
   type PartitionBatches,
-} from '../consumer/fetch-partition.ts'
-import { listOffsets } from '../consumer/list-offsets.ts'
+} from '../partitions/fetch-partition.ts'
+import { listOffsets } from '../partitions/list-offsets.ts'
 import { createProducer } from '../producer/producer.ts'
 import type { SnapshottedTopic } from './snapshotted-topic.ts'
 

@@ -8,7 +8,7 @@ import { asKafkaError } from '../base/errors.ts'
 import type { Isolation, PartitionOffset } from '../base/offsets.ts'
 import { type Cluster, isMissingTopic } from '../connection/cluster.ts'
 import type { TopicMetadata } from '../connection/metadata.ts'
-import { listOffsets } from '../consumer/list-offsets.ts'
+import { listOffsets } from '../partitions/list-offsets.ts'
 import { TableFailed } from './table-errors.ts'
 import type { TableSettings } from './table-settings.ts'
 

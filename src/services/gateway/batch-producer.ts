@@ -16,7 +16,7 @@ import { InitProducerId } from '../../protocol/apis/init-producer-id.ts'
 import { Produce } from '../../protocol/apis/produce.ts'
 import { recordCount, writeCrc } from '../../records/batch.ts'
 import type { Gateway, KnownTopic } from './gateway.ts'
-import { LeaderRequests } from './leader-requests.ts'
+import { GatewayLeaders } from './leaders.ts'
 
 export interface OutgoingBatch {
   readonly partition: number
@@ -56,7 +56,7 @@ const produceVersion = 13
 const stickyBytes = 64 * 1024
 
 export class BatchProducer {
-  readonly leaders: LeaderRequests
+  readonly leaders: GatewayLeaders
   readonly #gateway: Gateway
   readonly #settings: ClientSettings
   readonly #scope: CancellationScope
@@ -68,7 +68,7 @@ export class BatchProducer {
     this.#gateway = gateway
     this.#settings = settings
     this.#scope = new CancellationScope(settings.transport.clock)
-    this.leaders = new LeaderRequests(gateway, { ...settings, inFlightMax }, this.#scope)
+    this.leaders = new GatewayLeaders(gateway, { ...settings, inFlightMax }, this.#scope)
     this.#sticky = Math.floor(settings.transport.random.float() * 2 ** 30)
   }
 
@@ -94,8 +94,13 @@ export class BatchProducer {
     const identity = this.#idle.pop() ?? (await this.#newIdentity())
     const attempts = batches.map((batch): Attempt => ({ ...batch, outcome: { state: 'unsent' } }))
     for (const round of roundsOf(attempts)) {
-      const errors = await this.leaders.send(topic, round, retryTimeoutMs, (connection, parts) =>
-        this.#produce(connection, topic, identity, parts),
+      const { errors } = await this.leaders.send(topic, round, retryTimeoutMs, async (leader, queries) =>
+        this.#produce(
+          await this.leaders.connection(leader),
+          topic,
+          identity,
+          queries.map(({ part }) => part),
+        ),
       )
       for (const [attempt, error] of errors)
         attempt.outcome = { state: attempt.outcome.state === 'unknown' ? 'unknown' : 'refused', error }
@@ -132,7 +137,7 @@ export class BatchProducer {
     topic: KnownTopic,
     { producerId, sequences }: Identity,
     attempts: readonly Attempt[],
-  ): Promise<Map<Attempt, KafkaError>> {
+  ): Promise<(true | KafkaError)[]> {
     const stamped = attempts.map((attempt) => {
       const key = `${topic.id} ${attempt.partition}`
       const sequence = sequences.get(key) ?? { epoch: 0, next: 0 }
@@ -150,8 +155,7 @@ export class BatchProducer {
         throw error
       })
     const rows = new Map(responses[0]?.partitionResponses.map((row) => [row.index, row]))
-    const errors = new Map<Attempt, KafkaError>()
-    for (const { attempt, sequence } of stamped) {
+    return stamped.map(({ attempt, sequence }) => {
       const row = rows.get(attempt.partition)
       if (row?.errorCode === 0) {
         attempt.outcome = {
@@ -160,16 +164,15 @@ export class BatchProducer {
           logAppendTimeMs: row.logAppendTimeMs,
         }
         sequence.next = (sequence.next + recordCount(attempt.bytes, 0)) % 2 ** 31
-        continue
+        return true
       }
       const error = refused(row?.errorCode ?? -1, `${topic.name}-${attempt.partition}`, row?.errorMessage)
       if (error.mayHaveSucceeded) attempt.outcome = { state: 'unknown', error }
       // The partition has forgotten this producer. A new epoch begins at sequence 0 (KIP-360).
       const restarts = isSequenceGap(error) && attempt.outcome.state !== 'unknown'
       if (restarts) Object.assign(sequence, { epoch: sequence.epoch + 1, next: 0 })
-      errors.set(attempt, restarts ? new KafkaError(error.code, error.message, { retriable: true }) : error)
-    }
-    return errors
+      return restarts ? new KafkaError(error.code, error.message, { retriable: true }) : error
+    })
   }
 }
 

@@ -1,18 +1,16 @@
 /** Sends ConditionalProduce to the leader of a partition. It retries only when nothing can have been appended. */
 import { ClientClosed, KafkaError, type ProducerRecord, type RecordMetadata } from '../../../client/client.ts'
 import {
-  BrokerPool,
   CancellationScope,
   type ClientSettings,
   type Connection,
   toRecordContent,
 } from '../../../client/internal.ts'
 import { type ErrorName, errorName, isRetriable } from '../../base/error-codes.ts'
-import { zeroUuid } from '../../base/uuid.ts'
 import { ConditionalProduce } from '../../protocol/apis/conditional-produce.ts'
-import { Metadata } from '../../protocol/apis/metadata.ts'
 import { BatchBuilder } from '../../records/records.ts'
-import { type Gateway, localAddress } from './gateway.ts'
+import type { Gateway } from './gateway.ts'
+import { GatewayLeaders } from './leaders.ts'
 
 interface AppendCondition {
   readonly topic: string
@@ -47,16 +45,13 @@ export class ConditionalProducer {
   readonly #gateway: Gateway
   readonly #settings: ClientSettings
   readonly #scope: CancellationScope
-  /** A pool for this broker alone. Metadata requests to it stay within the process, so they are not cached. */
-  readonly #local: BrokerPool
-  readonly #leaders: BrokerPool
+  readonly #leaders: GatewayLeaders
 
   constructor(gateway: Gateway, settings: ClientSettings) {
     this.#gateway = gateway
     this.#settings = settings
     this.#scope = new CancellationScope(settings.transport.clock)
-    this.#local = new BrokerPool(settings, this.#scope)
-    this.#leaders = new BrokerPool({ ...settings, inFlightMax }, this.#scope)
+    this.#leaders = new GatewayLeaders(gateway, { ...settings, inFlightMax }, this.#scope)
   }
 
   /**
@@ -88,9 +83,14 @@ export class ConditionalProducer {
     let topicId: string | undefined
     for (;;) {
       try {
-        const leader = await this.#findLeader(topic, partition, topicId)
-        topicId = leader.topicId
-        return await this.#send(await leader.connect(), topicId, wanted, batch)
+        const known = this.#gateway.topics.find(topic)
+        if (known === undefined || known.id !== (topicId ?? known.id))
+          throw refusal('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic '${topic}'`)
+        if (partition >= known.partitionCount)
+          throw refusal('UNKNOWN_TOPIC_OR_PARTITION', `topic '${topic}' has no partition ${partition}`)
+        topicId = known.id
+        const connection = await this.#leaders.connection(this.#leaders.routeOf(known, partition).leader)
+        return await this.#send(connection, topicId, wanted, batch)
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error
         const mayRetry =
@@ -103,28 +103,6 @@ export class ConditionalProducer {
 
   close(): void {
     this.#scope.cancel(new ClientClosed('client'))
-  }
-
-  async #findLeader(name: string, index: number, knownId: string | undefined) {
-    const local = await this.#local.anyConnection()
-    const request = {
-      topics: [{ name, topicId: zeroUuid }],
-      allowAutoTopicCreation: false,
-      includeTopicAuthorizedOperations: false,
-    }
-    const { topics, brokers } = await local.request(Metadata, request, this.#settings.requestTimeoutMs)
-    const [topic] = topics
-    if (topic !== undefined && errorName(topic.errorCode) === 'TOPIC_AUTHORIZATION_FAILED')
-      throw refusal('TOPIC_AUTHORIZATION_FAILED', `not authorized for topic '${name}'`)
-    if (topic === undefined || topic.errorCode !== 0 || topic.topicId !== (knownId ?? topic.topicId))
-      throw refusal('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic '${name}'`)
-    const leaderId = topic.partitions[index]?.leaderId
-    if (leaderId === undefined)
-      throw refusal('UNKNOWN_TOPIC_OR_PARTITION', `topic '${name}' has no partition ${index}`)
-    if (leaderId < 0) throw refusal('LEADER_NOT_AVAILABLE', `${name}-${index} has no leader`)
-    const { nodeId } = this.#gateway
-    this.#leaders.update([...brokers, { nodeId, ...localAddress }])
-    return { topicId: topic.topicId, connect: () => this.#leaders.connection(leaderId, 'main') }
   }
 
   /** Resolves with the log append time. */

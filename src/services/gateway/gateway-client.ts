@@ -4,6 +4,7 @@ import {
   type CancellationScope,
   type ClientSettings,
   formatAddress,
+  type Isolation,
   type Stream,
   settingsOf,
 } from '../../../client/internal.ts'
@@ -14,8 +15,8 @@ import type { Connection } from '../../io/world.ts'
 import { BatchProducer } from './batch-producer.ts'
 import { ConditionalProducer } from './conditional-producer.ts'
 import { type Gateway, localAddress } from './gateway.ts'
-import { LeaderRequests } from './leader-requests.ts'
-import { type Isolation, TopicReader } from './topic-reader.ts'
+import { GatewayLeaders } from './leaders.ts'
+import { TopicReader } from './topic-reader.ts'
 
 export interface GatewayClientOptions {
   readonly origin: RequestOrigin
@@ -68,7 +69,7 @@ export class GatewayClient extends Client {
 
   /** The reader lives until `scope` is cancelled. @throws KafkaError UNKNOWN_TOPIC_OR_PARTITION */
   async openTopic(name: string, isolation: Isolation, scope: CancellationScope): Promise<TopicReader> {
-    const leaders = new LeaderRequests(this.#gateway, this.#settings, scope)
+    const leaders = new GatewayLeaders(this.#gateway, this.#settings, scope)
     return new TopicReader(leaders, scope, await leaders.findTopic(name, false), isolation)
   }
 

@@ -4,30 +4,24 @@
  */
 import { KafkaError } from '../../../client/client.ts'
 import {
-  type AbortedTransaction,
   type CancellationScope,
-  type Connection,
-  readError,
-  refused,
+  type FetchedLog,
+  fetchFromLeader,
+  type Isolation,
+  listOffsetsAtLeader,
+  type Query,
+  specialTimestamps,
 } from '../../../client/internal.ts'
-import { errorName } from '../../base/error-codes.ts'
-import { Fetch } from '../../protocol/apis/fetch.ts'
-import { ListOffsets } from '../../protocol/apis/list-offsets.ts'
 import type { KnownTopic } from './gateway.ts'
-import { isTransient, type LeaderRequests, type OfPartition } from './leader-requests.ts'
-
-export type Isolation = 'read_committed' | 'read_uncommitted'
+import { type GatewayLeaders, isTransient, type OfPartition } from './leaders.ts'
 
 export interface FetchPart extends OfPartition {
   readonly offset: number
   readonly maxBytes: number
 }
 
-export interface FetchedBatches {
-  /** Empty at the end of the log, and when the first batch exceeds `maxBytes` and other parts have records. */
-  readonly bytes: Buffer
-  readonly aborted: readonly AbortedTransaction[]
-}
+/** `bytes` is empty at the end of the log, and when the first batch exceeds `maxBytes` and other parts have records. */
+export type FetchedBatches = Pick<FetchedLog, 'bytes' | 'aborted'>
 
 /** A part is missing when a quota has left it out, or after a failed poll. */
 export type FetchResults<Part> = Map<Part, FetchedBatches | 'out of range'>
@@ -39,22 +33,25 @@ const responseTimeoutMs = 15_000
 const pollMs = 500
 export const fetchBytesMax = 2 * 1024 * 1024
 const namedPartitionsMax = 20
-const timestamps = { start: -2, end: -1, highWatermark: -1 }
-const noBytes = Buffer.alloc(0)
+const timestamps = {
+  start: specialTimestamps.beginning,
+  end: specialTimestamps.end,
+  highWatermark: specialTimestamps.end,
+}
 
 export class TopicReader {
   /** The topic as it was when the reader was opened. */
   readonly topic: KnownTopic
-  readonly leaders: LeaderRequests
+  readonly leaders: GatewayLeaders
   /** Cancelling it closes the connections. */
   readonly scope: CancellationScope
-  readonly #isolationLevel: number
+  readonly #isolation: Isolation
 
-  constructor(leaders: LeaderRequests, scope: CancellationScope, topic: KnownTopic, isolation: Isolation) {
+  constructor(leaders: GatewayLeaders, scope: CancellationScope, topic: KnownTopic, isolation: Isolation) {
     this.topic = topic
     this.leaders = leaders
     this.scope = scope
-    this.#isolationLevel = isolation === 'read_committed' ? 1 : 0
+    this.#isolation = isolation
   }
 
   /**
@@ -66,47 +63,50 @@ export class TopicReader {
     partitions: readonly number[],
     at: keyof typeof timestamps | number,
   ): Promise<Map<number, number>> {
-    const { name } = this.topic
     const timestamp = typeof at === 'number' ? at : timestamps[at]
-    const isolationLevel = at === 'highWatermark' ? 0 : this.#isolationLevel
-    const offsets = new Map<number, number>()
-    const all = partitions.map((partition) => ({ partition }))
-    const failed = await this.leaders.send(this.topic, all, leaderWaitMs, async (connection, parts) => {
-      const requested = parts.map(({ partition }) => ({ partitionIndex: partition, timestamp }))
-      const topics = [{ name, partitions: requested }]
-      const request = { replicaId: -1, isolationLevel, topics, timeoutMs: leaderWaitMs }
-      const response = await connection.request(ListOffsets, request, responseTimeoutMs)
-      const rows = new Map(response.topics[0]?.partitions.map((row) => [row.partitionIndex, row]))
-      const errors = new Map<OfPartition, KafkaError>()
-      for (const part of parts) {
-        const row = rows.get(part.partition)
-        if (row?.errorCode === 0) offsets.set(part.partition, row.offset)
-        else errors.set(part, readError(row?.errorCode ?? -1, `${name}-${part.partition}`))
-      }
-      return errors
-    })
-    this.throwIfAny(failed)
+    const isolation = at === 'highWatermark' ? 'read_uncommitted' : this.#isolation
+    const options = { isolation, searchMs: leaderWaitMs, timeoutMs: responseTimeoutMs }
+    const parts = partitions.map((partition) => ({ partition }))
+    const { results, errors } = await this.leaders.send(this.topic, parts, leaderWaitMs, (leader, queries) =>
+      listOffsetsAtLeader(
+        this.leaders,
+        leader,
+        queries.map(({ route }) => ({ route, timestamp })),
+        options,
+      ),
+    )
+    this.throwIfAny(errors)
     // Check that the topic was not re-created, because ListOffsets identifies topics only by name.
     this.leaders.current(this.topic)
-    return offsets
+    return new Map([...results].map(([{ partition }, { offset }]) => [partition, offset]))
   }
 
   /** Returns the records that are available. It waits only for records from the object store. @throws KafkaError */
   async fetch<Part extends FetchPart>(parts: readonly Part[]): Promise<FetchResults<Part>> {
-    const results: FetchResults<Part> = new Map()
-    const failed = await this.leaders.send(this.topic, parts, leaderWaitMs, (connection, some, leader) =>
-      this.#fetch(connection, leader, some, 0, results),
+    const { results, errors } = await this.leaders.send(this.topic, parts, leaderWaitMs, (leader, queries) =>
+      this.#fetch(leader, queries, 0),
     )
-    this.throwIfAny(failed)
-    return results
+    this.throwIfAny(errors)
+    return new Map(
+      [...results].flatMap(([part, fetched]) => (fetched === 'omitted' ? [] : [[part, fetched]])),
+    )
   }
 
   /** One request that waits for records, without a retry. */
   async poll<Part extends FetchPart>(leader: number, parts: readonly Part[]) {
+    const queries = parts.map((part) => ({ part, route: this.leaders.routeOf(this.topic, part.partition) }))
+    const outcomes = await this.#fetch(leader, queries, 1).catch((error: unknown) => {
+      this.scope.throwIfCancelled()
+      if (!(error instanceof KafkaError)) throw error
+      return parts.map(() => error)
+    })
     const results: FetchResults<Part> = new Map()
-    const errors = await this.leaders.sendOnce(leader, parts, (connection) =>
-      this.#fetch(connection, leader, parts, 1, results),
-    )
+    const errors = new Map<Part, KafkaError>()
+    for (const [at, part] of parts.entries()) {
+      const outcome = outcomes[at] ?? 'omitted'
+      if (outcome instanceof KafkaError) errors.set(part, outcome)
+      else if (outcome !== 'omitted') results.set(part, outcome)
+    }
     return { results, errors }
   }
 
@@ -126,41 +126,29 @@ export class TopicReader {
     )
   }
 
-  async #fetch<Part extends FetchPart>(
-    connection: Connection,
-    leader: number,
-    parts: readonly Part[],
-    minBytes: number,
-    results: FetchResults<Part>,
-  ): Promise<Map<Part, KafkaError>> {
-    const { name, id } = this.topic
-    const partitions = parts.map(({ partition, offset, maxBytes }) => ({
-      partition,
-      // Send the epoch: without it, a former leader would respond as a follower, which may lack committed records.
-      currentLeaderEpoch: this.leaders.epochOf(this.topic, partition, leader),
-      fetchOffset: offset,
-      partitionMaxBytes: maxBytes,
-    }))
-    const request = {
-      maxWaitMs: pollMs,
-      minBytes,
-      maxBytes: fetchBytesMax,
-      isolationLevel: this.#isolationLevel,
-      topics: [{ topic: name, topicId: id, partitions }],
-      forgottenTopicsData: [],
-    }
-    const response = await connection.request(Fetch, request, responseTimeoutMs)
-    if (response.errorCode !== 0) throw refused(response.errorCode, `topic '${name}'`)
-    const rows = new Map(response.responses[0]?.partitions.map((row) => [row.partitionIndex, row]))
-    const errors = new Map<Part, KafkaError>()
-    for (const part of parts) {
-      const row = rows.get(part.partition)
-      if (row === undefined) continue
-      if (row.errorCode === 0)
-        results.set(part, { bytes: row.records[0] ?? noBytes, aborted: row.abortedTransactions ?? [] })
-      else if (errorName(row.errorCode) === 'OFFSET_OUT_OF_RANGE') results.set(part, 'out of range')
-      else errors.set(part, readError(row.errorCode, `${name}-${part.partition}`))
-    }
-    return errors
+  async #fetch(leader: number, queries: readonly (Query & { readonly part: FetchPart })[], minBytes: number) {
+    // With the new leader's epoch, a former leader would respond as a follower.
+    if (queries.some(({ route }) => route.leader !== leader))
+      throw new KafkaError('NOT_LEADER_OR_FOLLOWER', `broker ${leader} has lost a partition`, {
+        retriable: true,
+      })
+    const outcomes = await fetchFromLeader(
+      this.leaders,
+      leader,
+      queries.map(({ route, part }) => ({ route, offset: part.offset, bytesMax: part.maxBytes })),
+      {
+        isolation: this.#isolation,
+        maxBytes: fetchBytesMax,
+        minBytes,
+        maxWaitMs: pollMs,
+        timeoutMs: responseTimeoutMs,
+      },
+    )
+    return outcomes.map((outcome) => {
+      if (typeof outcome === 'string') return 'omitted'
+      return outcome instanceof KafkaError && outcome.code === 'OFFSET_OUT_OF_RANGE'
+        ? 'out of range'
+        : outcome
+    })
   }
 }

@@ -1,11 +1,11 @@
 /** Deletes the records of a topic, and keeps its partitions, configs and offsets. */
 
 import type { TopicMetadata } from '../../../../client/client.ts'
+import type { Isolation } from '../../../../client/internal.ts'
 import { CancellationScope } from '../../../../client/internal.ts'
 import type { Clock } from '../../../io/world.ts'
 import { schemasTopicName } from '../../../protocol/schemas-topic.ts'
 import type { GatewayClient } from '../../gateway/gateway-client.ts'
-import type { Isolation } from '../../gateway/topic-reader.ts'
 import type { ResponseFrom } from '../operations/all.ts'
 import { emptyingObstacle } from '../operations/emptying-obstacle.ts'
 import { HttpProblem } from '../problem.ts'

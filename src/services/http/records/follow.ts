@@ -1,9 +1,10 @@
 /** Follows a topic from its positions on, through elections and added partitions. */
 import type { KafkaError } from '../../../../client/client.ts'
 import type { LateStart } from '../../../../client/internal.ts'
+import { groupBy } from '../../../base/maps.ts'
 import { nextOffset } from '../../../records/batch.ts'
 import { batchPositions } from '../../../records/scan.ts'
-import { isTransient, type OfPartition } from '../../gateway/leader-requests.ts'
+import { isTransient, type OfPartition } from '../../gateway/leaders.ts'
 import type { FetchPart, FetchResults, TopicReader } from '../../gateway/topic-reader.ts'
 import type { PageSource } from './page.ts'
 import type { Gap, Positions } from './positions.ts'
@@ -47,7 +48,10 @@ export async function* follow(source: PageSource, positions: Positions): AsyncGe
       .filter((partition) => !polling.has(partition))
       .sort((a, b) => (servedIn.get(a) ?? 0) - (servedIn.get(b) ?? 0))
       .map((partition) => ({ partition, offset: positions.get(partition), maxBytes: partitionBytesMax }))
-    for (const [leader, parts] of reader.leaders.byLeader(topic, idle)) {
+    for (const [leader, parts] of groupBy(
+      idle,
+      ({ partition }) => reader.leaders.routeOf(topic, partition).leader,
+    )) {
       if (polls.has(leader)) continue
       for (const { partition } of parts) polling.add(partition)
       polls.set(leader, poll(reader, leader, parts))

@@ -11,7 +11,7 @@ import {
 import { onGroup, onTopic } from '../../../protocol/acl.ts'
 import { type MarkedRange, replayGroupOf } from '../../../protocol/replay-marks.ts'
 import type { TopicDirectory } from '../../gateway/gateway.ts'
-import { unknownTopic } from '../../gateway/leader-requests.ts'
+import { unknownTopic } from '../../gateway/leaders.ts'
 import { callerOf, type HttpCaller } from '../access/caller.ts'
 import { needsTopic, permissionText, type RouteAccess } from '../access/route-access.ts'
 import type { HttpContext } from '../context.ts'

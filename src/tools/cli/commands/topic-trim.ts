@@ -124,7 +124,10 @@ export async function planTrims(
     return new Map(found.map(({ partition, offset }) => [partition, offset]))
   }
   const starts = await list(partitions, 'beginning')
-  const incomplete = await findIncompleteEnds(cluster, partitions, starts)
+  const incomplete = await findIncompleteEnds(
+    cluster,
+    partitions.map((one) => ({ ...one, offset: starts.get(one.partition) ?? 0 })),
+  )
   const complete = partitions.filter(({ partition }) => !incomplete.has(partition))
   const isShare = typeof before === 'object' && 'percent' in before
   // In this order, records that arrive meanwhile cannot put the wanted offset above the later two.

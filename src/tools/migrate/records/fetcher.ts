@@ -1,15 +1,18 @@
 /** Fetches the committed batches of many partitions, within a limit on memory. */
-import { BrokerRefused, type KafkaError } from '../../../../client/client.ts'
-import { type Cluster, type Isolation, readError, refused } from '../../../../client/internal.ts'
-import { sizeOf } from '../../../base/bytes.ts'
-import { groupBy } from '../../../base/maps.ts'
+import { BrokerRefused, KafkaError } from '../../../../client/client.ts'
+import {
+  type Cluster,
+  type FetchedLog,
+  type FetchQuery,
+  fetchFromLeader,
+  type Isolation,
+  LeaderQueue,
+  type PartitionRoute,
+  type QueryOutcome,
+} from '../../../../client/internal.ts'
 import { sumOf } from '../../../base/sum.ts'
-import { zeroUuid } from '../../../base/uuid.ts'
 import { WaitList } from '../../../io/waiting.ts'
-import { Fetch } from '../../../protocol/apis/fetch.ts'
-import type { ResponseOf } from '../../../protocol/notation.ts'
 import { type CommittedBatches, committedBatches, hasWholeBatch } from './committed-batches.ts'
-import { LeaderQueue, type PartitionRoute, type Query, type QueryOutcome } from './leader-queue.ts'
 
 export interface FetchOutcome extends CommittedBatches {
   readonly startOffset: number
@@ -20,17 +23,13 @@ export interface FetchOutcome extends CommittedBatches {
   release(): void
 }
 
-interface FetchQuery extends Query {
-  readonly offset: number
-  readonly bytesMax: number
+interface StallingQuery extends FetchQuery {
   /** For how many milliseconds the responses have been empty, although the partition has records to read. */
   stalledMs: number
 }
 
-type Row = ResponseOf<typeof Fetch>['responses'][number]['partitions'][number]
-
-interface FetchedRow {
-  readonly row: Row
+interface HeldLog {
+  readonly log: FetchedLog
   readonly release: () => void
 }
 
@@ -40,13 +39,11 @@ export const responseBytesMax = 2 * 1024 * 1024
  * response when it throttles the client, or while it downloads the records from an object store.
  */
 const stallMs = 50
-const topicIdsSince = 13
-const noRecords = Buffer.alloc(0)
 
 export class Fetcher {
   readonly #cluster: Cluster
   readonly #isolation: Isolation
-  readonly #queue: LeaderQueue<FetchQuery, FetchedRow>
+  readonly #queue: LeaderQueue<StallingQuery, HeldLog>
   readonly #connectionId: number
   readonly #untilReleased = new WaitList()
   #freeBytes: number
@@ -67,13 +64,13 @@ export class Fetcher {
    * @throws Refused if a batch is damaged
    */
   async fetch(route: PartitionRoute, offset: number, bytesMax: number): Promise<FetchOutcome> {
-    const { row, release } = await this.#queue.request({ route, offset, bytesMax, stalledMs: 0 })
+    const { log, release } = await this.#queue.request({ route, offset, bytesMax, stalledMs: 0 })
     try {
       return {
-        ...committedBatches(recordsOf(row), offset, row.abortedTransactions ?? []),
-        startOffset: row.logStartOffset,
-        readableEnd: this.#readableEnd(row),
-        highWatermark: row.highWatermark,
+        ...committedBatches(log.bytes, offset, log.aborted),
+        startOffset: log.logStartOffset,
+        readableEnd: this.#readableEnd(log),
+        highWatermark: log.highWatermark,
         release,
       }
     } catch (error) {
@@ -82,38 +79,46 @@ export class Fetcher {
     }
   }
 
-  #readableEnd({ lastStableOffset, highWatermark }: Row): number {
+  #readableEnd({ lastStableOffset, highWatermark }: FetchedLog): number {
     return this.#isolation === 'read_committed' && lastStableOffset >= 0 ? lastStableOffset : highWatermark
   }
 
-  async #send(leader: number, queries: readonly FetchQuery[]): Promise<QueryOutcome<FetchedRow>[]> {
+  async #send(leader: number, queries: readonly StallingQuery[]): Promise<QueryOutcome<HeldLog>[]> {
     while (this.#freeBytes <= 0) await this.#cluster.scope.race(this.#untilReleased.wait())
     this.#freeBytes -= responseBytesMax
-    const rows = await this.#request(leader, queries).finally(() => this.#free(responseBytesMax))
+    // After an election, the broker rejects the old leader epoch. That error makes the migration check again that the
+    // target's log still matches the source's.
+    const fetched = await fetchFromLeader(this.#cluster, leader, queries, {
+      isolation: this.#isolation,
+      maxBytes: responseBytesMax,
+      minBytes: 0,
+      maxWaitMs: 0,
+      purpose: `fetch-${this.#connectionId}`,
+    }).finally(() => this.#free(responseBytesMax))
+    const logs = fetched.flatMap((one) => (typeof one === 'string' || one instanceof KafkaError ? [] : one))
     // The records of all partitions in a response share one buffer. So the whole response counts against the memory
     // limit until `release` has been called for every partition.
-    const bytes = sumOf(rows, (row) => sizeOf(row?.records ?? []))
+    const bytes = sumOf(logs, (log) => log.bytes.length)
     let holders = 1
     const release = (): void => {
       if (--holders === 0) this.#free(bytes)
     }
     this.#freeBytes -= bytes
-    const isStalled = !rows.some((row) => row !== undefined && hasWholeBatch(recordsOf(row)))
-    const outcomes = queries.map((query, at): QueryOutcome<FetchedRow> => {
-      const row = rows[at]
-      if (row !== undefined && row.errorCode !== 0)
-        return readError(row.errorCode, `fetch at ${query.offset}`)
-      if (row === undefined || (!hasWholeBatch(recordsOf(row)) && query.offset < this.#readableEnd(row)))
+    const isStalled = !logs.some((log) => hasWholeBatch(log.bytes))
+    const outcomes = queries.map((query, at): QueryOutcome<HeldLog> => {
+      const log = fetched[at] ?? 'omitted'
+      if (log instanceof KafkaError) return log
+      if (typeof log === 'string' || (!hasWholeBatch(log.bytes) && query.offset < this.#readableEnd(log)))
         return isStalled ? this.#stall(query) : null
       holders++
-      return { row, release }
+      return { log, release }
     })
     release()
     if (isStalled && outcomes.includes(null)) await this.#cluster.scope.sleep(stallMs)
     return outcomes
   }
 
-  #stall(query: FetchQuery): KafkaError | null {
+  #stall(query: StallingQuery): KafkaError | null {
     query.stalledMs += stallMs
     if (query.stalledMs < this.#cluster.settings.requestTimeoutMs) return null
     return new BrokerRefused(
@@ -127,46 +132,4 @@ export class Fetcher {
     this.#freeBytes += bytes
     this.#untilReleased.resolveAll()
   }
-
-  /** Sends one Fetch request, and returns each query's partition response. A throttling broker may omit some. */
-  async #request(leader: number, queries: readonly FetchQuery[]): Promise<(Row | undefined)[]> {
-    const hasIds = queries.every(({ route }) => route.topicId !== zeroUuid)
-    const byTopic = groupBy(queries, ({ route }) => `${route.topic} ${route.topicId}`)
-    const topics = [...byTopic.values()].map((own) => {
-      const { topic, topicId } = (own[0] as FetchQuery).route
-      const partitions = own.map(({ route, offset, bytesMax }) => ({
-        partition: route.partition,
-        // After an election, the broker rejects a fetch with the old leader epoch. That error makes the migration check
-        // again that the target's log still matches the source's.
-        currentLeaderEpoch: route.leaderEpoch,
-        fetchOffset: offset,
-        partitionMaxBytes: bytesMax,
-      }))
-      return { topic, topicId, partitions }
-    })
-    const isolationLevel = this.#isolation === 'read_committed' ? 1 : 0
-    const response = await this.#cluster.request(
-      leader,
-      Fetch,
-      {
-        maxWaitMs: 0,
-        minBytes: 0,
-        maxBytes: responseBytesMax,
-        isolationLevel,
-        topics,
-        forgottenTopicsData: [],
-      },
-      { purpose: `fetch-${this.#connectionId}`, ...(!hasIds && { maxVersion: topicIdsSince - 1 }) },
-    )
-    if (response.errorCode !== 0) throw refused(response.errorCode, `fetch from broker ${leader}`)
-    const rows = new Map<string, Row>()
-    for (const { topic, topicId, partitions } of response.responses)
-      for (const row of partitions) rows.set(`${topic || topicId} ${row.partitionIndex}`, row)
-    return queries.map(
-      ({ route }) =>
-        rows.get(`${route.topicId} ${route.partition}`) ?? rows.get(`${route.topic} ${route.partition}`),
-    )
-  }
 }
-
-const recordsOf = (row: Row): Buffer => row.records[0] ?? noRecords

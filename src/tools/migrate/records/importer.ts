@@ -1,11 +1,17 @@
 /** Sends the batches of many partitions to the target's leaders. */
 import { KafkaError } from '../../../../client/client.ts'
-import { type Cluster, refused } from '../../../../client/internal.ts'
+import {
+  type Cluster,
+  LeaderQueue,
+  type PartitionRoute,
+  type Query,
+  type QueryOutcome,
+  refused,
+} from '../../../../client/internal.ts'
 import { sizeOf } from '../../../base/bytes.ts'
 import { groupBy } from '../../../base/maps.ts'
 import { ImportRecords } from '../../../protocol/apis/import-records.ts'
 import type { HiddenRange } from '../../../records/gaps.ts'
-import { LeaderQueue, type PartitionRoute, type Query, type QueryOutcome } from './leader-queue.ts'
 
 /** The data for one partition in an ImportRecords request. protocol/apis/import-records.ts describes the fields. */
 export interface Import {
@@ -31,11 +37,9 @@ export class Importer {
   constructor(cluster: Cluster) {
     this.#cluster = cluster
     this.#connectionId = cluster.nextId()
-    this.#queue = new LeaderQueue(
-      cluster.scope,
-      (leader, queries) => this.#send(leader, queries),
+    this.#queue = new LeaderQueue(cluster.scope, (leader, queries) => this.#send(leader, queries), {
       inFlightMax,
-    )
+    })
   }
 
   /** Checks that every broker of the target supports ImportRecords, and that the user may call it. */

@@ -3,22 +3,23 @@
  * The caller must retry a read that fails.
  */
 
-import { BrokerRefused, type TopicPartition } from '../../../../client/client.ts'
+import { BrokerRefused, type PartitionOffset, type TopicPartition } from '../../../../client/client.ts'
 import {
   type Cluster,
   type Isolation,
-  partitionName,
-  readError,
+  LeaderQueue,
+  listOffsetsAtLeader,
+  type OffsetQuery,
+  type PartitionRoute,
   refused,
+  routeOf,
+  specialTimestamps,
 } from '../../../../client/internal.ts'
 import { hasSnapshotPolicy } from '../../../base/cleanup-policy.ts'
-import { groupBy } from '../../../base/maps.ts'
 import { DescribeConfigs } from '../../../protocol/apis/describe-configs.ts'
-import { ListOffsets } from '../../../protocol/apis/list-offsets.ts'
 import { OffsetForLeaderEpoch } from '../../../protocol/apis/offset-for-leader-epoch.ts'
 import { baseOffset } from '../../../records/batch.ts'
 import { Fetcher, type FetchOutcome } from './fetcher.ts'
-import { LeaderQueue, type PartitionRoute, type Query, type QueryOutcome } from './leader-queue.ts'
 import { needing } from './reports.ts'
 
 /** A partition of one cluster, with the offsets that it had when it was opened. */
@@ -38,11 +39,6 @@ export interface Cleanup {
   readonly retentionBytes: number
 }
 
-interface OffsetQuery extends Query {
-  readonly timestamp: number
-}
-
-const timestampOf = { end: -1, start: -2 } as const
 const topicResource = 2
 const cleanupMaxAgeMs = 5000
 
@@ -50,38 +46,34 @@ export class LogClient {
   readonly cluster: Cluster
   readonly #side: 'source' | 'target'
   readonly #fetcher: Fetcher
-  readonly #offsets: LeaderQueue<OffsetQuery, number>
+  readonly #offsets: LeaderQueue<OffsetQuery, PartitionOffset>
   readonly #cleanups = new Map<string, Promise<Cleanup>>()
 
   constructor(cluster: Cluster, isolation: Isolation, side: 'source' | 'target') {
     this.#side = side
     this.cluster = cluster
     this.#fetcher = new Fetcher(cluster, isolation)
-    this.#offsets = new LeaderQueue(cluster.scope, (leader, queries) => this.#listOffsets(leader, queries))
+    this.#offsets = new LeaderQueue(cluster.scope, (leader, queries) =>
+      listOffsetsAtLeader(cluster, leader, queries, { checksEpoch: true }),
+    )
   }
 
   async open(partition: TopicPartition): Promise<OpenedLog> {
     const { scope } = this.cluster
     scope.throwIfCancelled()
-    const route = await needing(this.#side, 'Read', scope.race(this.#route(partition)))
-    const start = await this.offsetAt(route, timestampOf.start)
+    const route = await needing(this.#side, 'Read', scope.race(routeOf(this.cluster, partition)))
+    const start = await this.offsetAt(route, specialTimestamps.beginning)
     return { ...route, client: this, start, end: await this.endOf(route) }
   }
 
   /** Returns the high watermark. */
   endOf(route: PartitionRoute): Promise<number> {
-    return this.offsetAt(route, timestampOf.end)
-  }
-
-  async #route({ topic, partition }: TopicPartition): Promise<PartitionRoute> {
-    const { metadata } = this.cluster
-    const { leader, leaderEpoch } = await metadata.leader(topic, partition)
-    return { topic, partition, topicId: (await metadata.topic(topic)).topicId, leader, leaderEpoch }
+    return this.offsetAt(route, specialTimestamps.end)
   }
 
   /** The offset of the first record with this timestamp or a later one; -1 if there is none. */
-  offsetAt(route: PartitionRoute, timestamp: number): Promise<number> {
-    return needing(this.#side, 'Read', this.#offsets.request({ route, timestamp }))
+  async offsetAt(route: PartitionRoute, timestamp: number): Promise<number> {
+    return (await needing(this.#side, 'Read', this.#offsets.request({ route, timestamp }))).offset
   }
 
   /**
@@ -155,26 +147,5 @@ export class LogClient {
       retentionMs: limit('retention.ms'),
       retentionBytes: limit('retention.bytes'),
     }
-  }
-
-  async #listOffsets(leader: number, queries: readonly OffsetQuery[]): Promise<QueryOutcome<number>[]> {
-    const topics = [...groupBy(queries, ({ route }) => route.topic)].map(([name, own]) => ({
-      name,
-      partitions: own.map(({ route, timestamp }) => ({
-        partitionIndex: route.partition,
-        currentLeaderEpoch: route.leaderEpoch,
-        timestamp,
-      })),
-    }))
-    const response = await this.cluster.request(leader, ListOffsets, { replicaId: -1, topics })
-    const rows = new Map(
-      response.topics.flatMap(({ name: topic, partitions }) =>
-        partitions.map((row) => [partitionName({ topic, partition: row.partitionIndex }), row] as const),
-      ),
-    )
-    return queries.map(({ route }) => {
-      const row = rows.get(partitionName(route))
-      return row?.errorCode === 0 ? row.offset : readError(row?.errorCode ?? -1, 'the look-up of an offset')
-    })
   }
 }

@@ -1,13 +1,40 @@
-/** Combines the queries of many partitions into few requests per leader. Each caller simply awaits its own query. */
-import type { KafkaError, TopicPartition } from '../../../../client/client.ts'
-import { type CancellationScope, partitionName } from '../../../../client/internal.ts'
-import { isError } from '../../../base/errors.ts'
+/**
+ * Routes queries about partitions to their leaders, and combines them into few requests. A query gets one attempt: how
+ * long to retry, and where to learn of a new leader, is up to the caller.
+ */
+import { isError } from '../../src/base/errors.ts'
+import type { CancellationScope } from '../base/cancellation-scope.ts'
+import { KafkaError } from '../base/errors.ts'
+import { groupByTopic, partitionName, type TopicPartition } from '../base/partition.ts'
+import type { Cluster } from '../connection/cluster.ts'
 
 /** A partition with its current topic id and leader in one cluster. */
 export interface PartitionRoute extends TopicPartition {
   readonly topicId: string
   readonly leader: number
   readonly leaderEpoch: number
+}
+
+/** Makes one attempt to find a partition's leader in the client's metadata. @throws KafkaError */
+export async function routeOf(
+  { metadata }: Cluster,
+  { topic, partition }: TopicPartition,
+): Promise<PartitionRoute> {
+  const { leader, leaderEpoch } = await metadata.leader(topic, partition)
+  return { topic, partition, topicId: (await metadata.topic(topic)).topicId, leader, leaderEpoch }
+}
+
+/** Adds its route to each item, with one request for all unknown topics. @throws KafkaError if any has no leader */
+export async function withRoutes<Item extends TopicPartition>(
+  cluster: Cluster,
+  items: readonly Item[],
+): Promise<(Item & Query)[]> {
+  const { metadata } = cluster
+  const unknown = [...groupByTopic(items).keys()].filter((topic) => metadata.cachedTopic(topic) === undefined)
+  if (unknown.length > 0) await metadata.refresh(unknown)
+  const routed: (Item & Query)[] = []
+  for (const item of items) routed.push({ ...item, route: await routeOf(cluster, item) })
+  return routed
 }
 
 export interface Query {
@@ -42,17 +69,51 @@ interface Lane<Q, Result> {
 const partitionsMax = 250
 const requestBytesMax = 4 * 1024 * 1024
 
+/**
+ * Asks all leaders at the same time, and returns the outcomes in the order of the queries.
+ * @throws KafkaError only when the scope is cancelled
+ */
+export async function sendToLeaders<Q extends Query, Result>(
+  scope: CancellationScope,
+  queries: readonly Q[],
+  send: SendQueries<Q, Result>,
+): Promise<(Result | KafkaError)[]> {
+  const queue = new LeaderQueue(scope, send, { lingers: false })
+  const asOutcome = (error: unknown): KafkaError => {
+    scope.throwIfCancelled()
+    if (error instanceof KafkaError) return error
+    throw error
+  }
+  return await Promise.all(queries.map((query) => queue.request(query).catch(asOutcome)))
+}
+
+interface QueueOptions {
+  /** The limit on requests for each broker. */
+  readonly inFlightMax?: number
+  /**
+   * Whether a request waits for a turn of the event loop. One response resolves the queries of many partitions, and this
+   * pause lets all their callers queue their next queries for the same request.
+   */
+  readonly lingers?: boolean
+}
+
+/** Serves callers that each await their own query, such as one loop for each partition. */
 export class LeaderQueue<Q extends Query, Result> {
   readonly #scope: CancellationScope
   readonly #send: SendQueries<Q, Result>
   readonly #inFlightMax: number
+  readonly #lingers: boolean
   readonly #lanes = new Map<number, Lane<Q, Result>>()
 
-  /** @param inFlightMax the limit on requests for each broker */
-  constructor(scope: CancellationScope, send: SendQueries<Q, Result>, inFlightMax = 1) {
+  constructor(
+    scope: CancellationScope,
+    send: SendQueries<Q, Result>,
+    { inFlightMax = 1, lingers = true }: QueueOptions = {},
+  ) {
     this.#scope = scope
     this.#send = send
     this.#inFlightMax = inFlightMax
+    this.#lingers = lingers
   }
 
   /**
@@ -72,9 +133,7 @@ export class LeaderQueue<Q extends Query, Result> {
 
   async #drain(leader: number, lane: Lane<Q, Result>): Promise<void> {
     lane.senders++
-    // Yield to the event loop before sending. One response resolves the queries of many partitions, and this pause lets
-    // all their callers queue their next queries for the same request.
-    await this.#scope.sleep(0).catch(() => {})
+    await (this.#lingers ? this.#scope.sleep(0).catch(() => {}) : Promise.resolve())
     while (lane.waiters.length > 0 && !this.#scope.isCancelled) {
       const taken = take(lane)
       try {

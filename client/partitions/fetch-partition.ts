@@ -1,16 +1,13 @@
-/** Fetches from one partition, for code that keeps its own position and needs no consumer. */
-import { errorName } from '../../src/base/error-codes.ts'
-import { Fetch } from '../../src/protocol/apis/fetch.ts'
-import { zeroUuid } from '../../src/protocol/notation.ts'
+/** Fetches whole batches from one partition, and says why there are none. */
 import * as batch from '../../src/records/batch.ts'
 import { batchPositions } from '../../src/records/scan.ts'
-import { BrokerRefused, expectNoError, readError } from '../base/errors.ts'
+import { BrokerRefused, KafkaError } from '../base/errors.ts'
 import type { Isolation } from '../base/offsets.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { ConnectionPurpose } from '../connection/broker-pool.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import { type AbortedTransaction, AbortedTransactions } from './aborted-transactions.ts'
-import { topicIdsSince } from './fetch-request.ts'
+import { AbortedTransactions } from '../consumer/aborted-transactions.ts'
+import { type FetchedLog, fetchFromLeader, type LogBounds } from './leader-reads.ts'
 
 export interface PartitionFetch extends TopicPartition {
   /** The fetch fails with UNKNOWN_TOPIC_ID if this topic was deleted. Kafka before 3.1 ignores the id. */
@@ -26,20 +23,10 @@ export interface PartitionFetch extends TopicPartition {
   readonly route?: { readonly leader: number; readonly leaderEpoch: number }
 }
 
-/** The offsets of the partition as the broker knew them. Those of a deposed leader may be outdated. */
-export interface LogBounds {
-  readonly logStartOffset: number
-  readonly lastStableOffset: number
-  readonly highWatermark: number
-}
-
-export interface PartitionBatches extends LogBounds {
+/** `bytes` has at least one batch, and only whole ones. */
+export interface PartitionBatches extends FetchedLog {
   readonly outcome: 'batches'
-  /** At least one whole batch, including aborted ones and markers. The first may begin below the requested offset. */
-  readonly bytes: Buffer
   readonly nextOffset: number
-  /** Empty with 'read_uncommitted'. */
-  readonly aborted: readonly AbortedTransaction[]
 }
 
 export type PartitionFetchResult =
@@ -57,51 +44,36 @@ const downloadWaitMs = 500
 
 /** Makes one attempt; `cluster.retry` follows a leader that has moved. @throws KafkaError */
 export async function fetchPartition(cluster: Cluster, fetch: PartitionFetch): Promise<PartitionFetchResult> {
-  const { topic, topicId, partition, offset, bytesMax, waitMs = 0, purpose = 'main' } = fetch
-  const what = `partition ${partitionName(fetch)}`
-  const isCommitted = fetch.isolation === 'read_committed'
+  const { topic, topicId, partition, offset, bytesMax, isolation, waitMs = 0, purpose = 'main' } = fetch
   const { leader, leaderEpoch } = fetch.route ?? (await cluster.metadata.leader(topic, partition))
-  // Without the epoch, a former leader would respond as a follower, which may lack committed records.
-  const partitions = [
-    { partition, currentLeaderEpoch: leaderEpoch, fetchOffset: offset, partitionMaxBytes: bytesMax },
-  ]
-  const request = {
-    maxWaitMs: waitMs > 0 ? waitMs : downloadWaitMs,
-    minBytes: waitMs > 0 ? 1 : 0,
+  const route = { topic, topicId, partition, leader, leaderEpoch }
+  const [fetched = 'omitted'] = await fetchFromLeader(cluster, leader, [{ route, offset, bytesMax }], {
+    isolation,
     maxBytes: bytesMax,
-    isolationLevel: isCommitted ? 1 : 0,
-    topics: [{ topic, topicId, partitions }],
-    forgottenTopicsData: [],
-  }
-  const response = await cluster.request(leader, Fetch, request, {
+    minBytes: waitMs > 0 ? 1 : 0,
+    maxWaitMs: waitMs > 0 ? waitMs : downloadWaitMs,
     purpose,
     timeoutMs: cluster.settings.requestTimeoutMs + waitMs,
-    ...(topicId === zeroUuid && { maxVersion: topicIdsSince - 1 }),
   })
-  expectNoError(response.errorCode, what)
-  const row = response.responses[0]?.partitions[0]
-  if (row === undefined) {
-    if (response.throttleTimeMs > 0) return { outcome: 'throttled' }
-    throw new BrokerRefused('OFFSET_NOT_AVAILABLE', what, 'the response to a fetch has left it out')
+  if (fetched === 'throttled') return { outcome: fetched }
+  if (fetched === 'omitted')
+    throw new BrokerRefused(
+      'OFFSET_NOT_AVAILABLE',
+      `partition ${partitionName(fetch)}`,
+      'the response to a fetch has left it out',
+    )
+  if (fetched instanceof KafkaError) {
+    if (fetched.code === 'OFFSET_OUT_OF_RANGE') return { outcome: 'outOfRange' }
+    throw fetched
   }
-  if (errorName(row.errorCode) === 'OFFSET_OUT_OF_RANGE') return { outcome: 'outOfRange' }
-  if (row.errorCode !== 0) throw readError(row.errorCode, what)
-  const { logStartOffset, lastStableOffset, highWatermark } = row
-  const bounds = { logStartOffset, lastStableOffset, highWatermark }
-  const [bytes = Buffer.alloc(0)] = row.records
+  const { bytes, aborted, ...bounds } = fetched
   const last = [...batchPositions(bytes)].at(-1)
   if (last === undefined) {
-    const end = isCommitted ? lastStableOffset : highWatermark
+    const end = isolation === 'read_committed' ? bounds.lastStableOffset : bounds.highWatermark
     return { outcome: offset >= end ? 'atEnd' : 'pending', ...bounds }
   }
-  return {
-    outcome: 'batches',
-    ...bounds,
-    // Kafka cuts the last batch off at the limit.
-    bytes: bytes.subarray(0, last + batch.batchSize(bytes, last)),
-    nextOffset: batch.nextOffset(bytes, last),
-    aborted: row.abortedTransactions ?? [],
-  }
+  const whole = bytes.subarray(0, last + batch.batchSize(bytes, last))
+  return { outcome: 'batches', ...bounds, bytes: whole, nextOffset: batch.nextOffset(bytes, last), aborted }
 }
 
 /**

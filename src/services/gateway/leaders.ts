@@ -1,15 +1,22 @@
-/** Sends requests for the partitions of one topic to their leaders, and follows them through elections. */
+/**
+ * Finds topics and their leaders in this broker's own view, which costs no request, and connects to those leaders
+ * through the gateway.
+ */
 
 import { KafkaError } from '../../../client/client.ts'
 import {
   BrokerPool,
+  type Brokers,
   type CancellationScope,
   type ClientSettings,
   type Connection,
+  type PartitionRoute,
+  type Query,
   refused,
+  type SendQueries,
+  sendToLeaders,
 } from '../../../client/internal.ts'
 import { errorName } from '../../base/error-codes.ts'
-import { addTo } from '../../base/maps.ts'
 import { zeroUuid } from '../../base/uuid.ts'
 import { Metadata } from '../../protocol/apis/metadata.ts'
 import { type Gateway, type KnownTopic, localAddress } from './gateway.ts'
@@ -18,12 +25,11 @@ export interface OfPartition {
   readonly partition: number
 }
 
-/** Sends one request for parts that share a leader, and resolves with the errors of those that failed. */
-export type Send<Part> = (
-  connection: Connection,
-  parts: readonly Part[],
-  leader: number,
-) => Promise<Map<Part, KafkaError>>
+export interface Outcomes<Part, Result> {
+  readonly results: Map<Part, Result>
+  /** The last error of each part that has not succeeded. */
+  readonly errors: Map<Part, KafkaError>
+}
 
 const retryMs = 50
 /**
@@ -31,13 +37,11 @@ const retryMs = 50
  * broker's metadata yet.
  */
 const propagationMs = 2000
-/** Bounds the time for which one request blocks the leader's event loop. */
-const partitionsPerRequest = 250
 
 export const unknownTopic = (name: string, why = 'does not exist'): KafkaError =>
   new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `topic '${name}' ${why}`)
 
-export class LeaderRequests {
+export class GatewayLeaders {
   readonly #gateway: Gateway
   readonly #settings: ClientSettings
   readonly #scope: CancellationScope
@@ -70,23 +74,10 @@ export class LeaderRequests {
     return topic
   }
 
-  /** Groups the parts by the leader of their partition; those without one are under -1. */
-  byLeader<Part extends OfPartition>(topic: KnownTopic, parts: Iterable<Part>): Map<number, Part[]> {
-    const groups = new Map<number, Part[]>()
-    for (const part of parts) {
-      const leader = this.#gateway.topics.leaderOf(topic.id, part.partition).leaderId
-      addTo(groups, leader, part)
-    }
-    return groups
-  }
-
-  /** The epoch in which `leader` leads the partition. @throws KafkaError when a different broker leads it by now */
-  epochOf({ name, id }: KnownTopic, partition: number, leader: number): number {
+  /** The leader is -1 if the partition has none. */
+  routeOf({ name, id }: KnownTopic, partition: number): PartitionRoute {
     const { leaderId, epoch } = this.#gateway.topics.leaderOf(id, partition)
-    if (leaderId === leader) return epoch
-    throw new KafkaError('NOT_LEADER_OR_FOLLOWER', `${name}-${partition} has a new leader`, {
-      retriable: true,
-    })
+    return { topic: name, topicId: id, partition, leader: leaderId, leaderEpoch: epoch }
   }
 
   /** Returns the connection to a broker. @throws KafkaError, also for -1, which means no leader */
@@ -98,49 +89,36 @@ export class LeaderRequests {
     return await this.#pool.connection(nodeId, 'main')
   }
 
+  readonly request: Brokers['request'] = async (nodeId, api, request, options = {}) => {
+    const connection = await this.connection(Number(nodeId))
+    return await connection.request(api, request, options.timeoutMs ?? this.#settings.requestTimeoutMs)
+  }
+
   /**
-   * Repeats `send` for parts with a retriable error until `timeoutMs` has passed.
-   * @returns the last error of each part that has not succeeded
+   * Sends the parts to their leaders, and repeats those with a retriable error until `timeoutMs` has passed.
    * @throws KafkaError when the topic is deleted or the scope is cancelled
    */
-  async send<Part extends OfPartition>(
+  async send<Part extends OfPartition, Result>(
     topic: KnownTopic,
     parts: readonly Part[],
     timeoutMs: number,
-    send: Send<Part>,
-  ): Promise<Map<Part, KafkaError>> {
+    send: SendQueries<Query & { readonly part: Part }, Result>,
+  ): Promise<Outcomes<Part, Result>> {
     const { clock } = this.#settings.transport
     const deadlineMs = clock.monotonic() + timeoutMs
-    const errors = new Map<Part, KafkaError>()
-    const sendTo = async (leader: number, group: readonly Part[]): Promise<void> => {
-      for (let at = 0; at < group.length; at += partitionsPerRequest) {
-        const slice = group.slice(at, at + partitionsPerRequest)
-        for (const [part, error] of await this.sendOnce(leader, slice, send)) errors.set(part, error)
-      }
-    }
+    const [results, errors] = [new Map<Part, Result>(), new Map<Part, KafkaError>()]
     for (let left = parts; ; ) {
-      for (const part of left) errors.delete(part)
-      await Promise.all([...this.byLeader(topic, left)].map(([leader, group]) => sendTo(leader, group)))
-      if (errors.size === 0) return errors
-      this.current(topic)
+      const queries = left.map((part) => ({ part, route: this.routeOf(topic, part.partition) }))
+      for (const [at, outcome] of (await sendToLeaders(this.#scope, queries, send)).entries()) {
+        const part = left[at] as Part
+        errors.delete(part)
+        if (outcome instanceof KafkaError) errors.set(part, outcome)
+        else results.set(part, outcome)
+      }
+      if (errors.size > 0) this.current(topic)
       left = left.filter((part) => isTransient(errors.get(part)))
-      if (left.length === 0 || clock.monotonic() >= deadlineMs) return errors
+      if (left.length === 0 || clock.monotonic() >= deadlineMs) return { results, errors }
       await this.#scope.sleep(retryMs)
-    }
-  }
-
-  /** Makes one attempt, and returns the errors by part. If the whole request fails, each part gets its error. */
-  async sendOnce<Part>(
-    leader: number,
-    parts: readonly Part[],
-    send: Send<Part>,
-  ): Promise<Map<Part, KafkaError>> {
-    try {
-      return await send(await this.connection(leader), parts, leader)
-    } catch (error) {
-      this.#scope.throwIfCancelled()
-      if (!(error instanceof KafkaError)) throw error
-      return new Map(parts.map((part) => [part, error]))
     }
   }
 
