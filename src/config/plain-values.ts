@@ -35,3 +35,10 @@ function plainOffsetReset(text: string): string {
   const ms = parseDuration(duration)
   return `by_duration:${ms === null ? duration : `PT${ms / 1000}S`}`
 }
+
+/** Whether two spellings mean the same value, such as 1.0 and 1. */
+export function isSameValue(name: string, wanted: string, present: string | null | undefined): boolean {
+  if (present === null || present === undefined) return false
+  if (name === 'cleanup.policy') return String(wanted.split(',').sort()) === String(present.split(',').sort())
+  return wanted === present || (wanted !== '' && present !== '' && Number(wanted) === Number(present))
+}

@@ -5,10 +5,10 @@ import type { GroupExecutor } from '../../broker/groups/group-executor.ts'
 import type { LocalBroker } from '../../broker/local-broker.ts'
 import { groupsTopicName } from '../../broker/partitions/internal-topics.ts'
 import type { Partition } from '../../broker/partitions/partition.ts'
+import { hintFor } from '../../config/name-hints.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import { isPrepared, type Partitions, type Transaction } from '../../machines/transactions/state.ts'
 import type { BrokerProcess } from './broker-process.ts'
-import { hintFor } from './check-options.ts'
 import type { ClusterNode } from './cluster-node.ts'
 
 /** A broker that serves. Its promises have to be awaited through `instance.whileAlive`. */

@@ -13,7 +13,7 @@
  *   cluster.ts                    composes the kit on a platform (platform.ts): this machine, or a simulation
  *   lifecycle.ts                  starts and ends the processes (broker-process.ts) of the nodes (cluster-node.ts)
  *   cluster-view.ts               finds leaders and coordinators inside the running brokers
- *   declaration/                  reads and applies the file with topics, schemas and seed records
+ *   declared-cluster.ts           starts a cluster with a file of topics, schemas and seed records
  *   records.ts, settled.ts, cluster-clock.ts, checkpoint.ts, kit-store.ts, faults/, security/   one feature each
  */
 import { type Cluster, launchCluster } from './cluster.ts'
@@ -22,10 +22,10 @@ import { nodePlatform } from './platform.ts'
 
 export type { Clock, Disk, Net, Random, World } from '../../io/world.ts'
 export type { RunningBroker } from '../../main.ts'
+export { DeclarationError } from '../../operations/declaration/declaration-error.ts'
 export type { Checkpoint } from './checkpoint.ts'
 export type { Cluster } from './cluster.ts'
 export type { ClusterClock } from './cluster-clock.ts'
-export { DeclarationError } from './declaration/declaration-error.ts'
 export type { Duration } from './duration.ts'
 export type { Fault } from './faults/fault.ts'
 export type {
@@ -61,6 +61,6 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
   checkClusterOptions('startCluster', options)
   const platform = nodePlatform(options)
   if (options.file === undefined) return await launchCluster(options, platform)
-  const { launchDeclaredCluster } = await import('./declaration/declared-cluster.ts')
+  const { launchDeclaredCluster } = await import('./declared-cluster.ts')
   return await launchDeclaredCluster(options.file, options, platform)
 }

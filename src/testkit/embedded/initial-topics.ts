@@ -26,11 +26,11 @@ export function whenBrokersRegistered({ view, waits }: KitContext): Promise<void
   )
 }
 
-/** Resolves with false when the topic exists. @throws Refused */
-export async function createMissingTopic(
+/** @throws Refused */
+async function createMissingTopic(
   broker: LocalBroker,
   { name, partitions, replicationFactor, configs = {} }: TopicOptions,
-): Promise<boolean> {
+): Promise<void> {
   const texts = Object.fromEntries(Object.entries(configs).map(([key, value]) => [key, String(value)]))
   try {
     const plain = plainValues(texts)
@@ -44,10 +44,9 @@ export async function createMissingTopic(
       configs: new Map(Object.entries(plain)),
       validateOnly: false,
     })
-    return true
   } catch (error) {
     if (!(error instanceof Refused)) throw error
-    if (error.code === 'TOPIC_ALREADY_EXISTS') return false
+    if (error.code === 'TOPIC_ALREADY_EXISTS') return
     throw new Refused(error.code, `topic '${name}' cannot be created: ${error.detail}`)
   }
 }

@@ -2,12 +2,12 @@
 
 import { Malformed } from '../../base/bytes.ts'
 import { hasMachine } from '../../broker/partitions/internal-topics.ts'
+import { hintFor } from '../../config/name-hints.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import type { GroupDescription } from '../../machines/groups/commands.ts'
 import { consumerProtocolType } from '../../machines/groups/group.ts'
 import { phaseOf } from '../../machines/groups/modern/group.ts'
 import { decodeAssignment } from '../../protocol/consumer-protocol.ts'
-import { hintFor } from './check-options.ts'
 import type { ClusterView, GroupCoordinator } from './cluster-view.ts'
 import { allMembers } from './group-members.ts'
 import { assignedPartitions, pendingAssignment, pendingDeliveries } from './modern-groups.ts'

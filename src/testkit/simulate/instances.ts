@@ -1,8 +1,9 @@
 /** The instances of the application. Like a supervisor, this starts a new process after a crash, an exit or a failed start. */
 import { messageOf } from '../../base/errors.ts'
+import { hintFor } from '../../config/name-hints.ts'
 import { exponentialBackoff } from '../../io/task-scope.ts'
 import type { Timer } from '../../io/world.ts'
-import { hintFor, is } from '../embedded/check-options.ts'
+import { is } from '../embedded/check-options.ts'
 import type { RequestObserver } from './runtime/observed-connection.ts'
 import type { Processes, SimulatedProcess } from './runtime/processes.ts'
 import type { Instance } from './simulation.ts'

@@ -56,7 +56,7 @@ export interface RunOutcome<T> {
   readonly prepare?: (() => unknown) | undefined
 }
 
-const loadDeclaredCluster = lazyModule(() => import('../embedded/declaration/declared-cluster.ts'))
+const loadDeclaredCluster = lazyModule(() => import('../embedded/declared-cluster.ts'))
 const realClock = new NodeClock()
 /** How far the clock advances before the end of the run is checked. */
 const stepMs = 50

@@ -1,23 +1,15 @@
 /** Small pieces of text that several commands print. */
 import { isUtf8 } from 'node:buffer'
+import { named } from '../../base/wording.ts'
 
 export { formatDuration as duration } from '../../base/units.ts'
-
-/** Returns '1 partition' or '3 partitions'. */
-export function count(number: number, noun: string, plural = `${noun}s`): string {
-  return `${number} ${number === 1 ? noun : plural}`
-}
+export { count, named } from '../../base/wording.ts'
 
 /** Turns '1 bytes' into '1 byte' on a terminal. A pipe keeps the plurals of `log verify`, which scripts match. */
 export function withSingulars(text: string, { isTTY }: { readonly isTTY?: boolean }): string {
   return isTTY === true
     ? text.replace(/\b(1 (?:segment|record|byte|finding))s\b/g, '$1').replace(/\b1 batches\b/g, '1 batch')
     : text
-}
-
-/** Returns 'topic a' or 'topics a, b'. */
-export function named(noun: string, names: readonly (string | number)[]): string {
-  return `${noun}${names.length === 1 ? '' : 's'} ${names.join(', ')}`
 }
 
 export const brokerNames = (ids: readonly number[]): string => named('broker', ids)

@@ -4,7 +4,8 @@ import { type RegisteredSchema, RegistryFailed, type SchemaRegistry } from '../.
 import { BoundedMap } from '../../base/maps.ts'
 import { encryptionRuleOf, parseRuleSet } from '../../services/registry/contract.ts'
 import { RegistryError } from '../../services/registry/errors.ts'
-import { loadCodec, type SchemaSource, type ValueCodec } from '../../services/registry/value-codec.ts'
+import { registeredSource } from '../../services/registry/registered-source.ts'
+import { loadCodec, type ValueCodec } from '../../services/registry/value-codec.ts'
 import { CommandError } from './errors.ts'
 import type { FoundRegistry } from './find-registry.ts'
 import type { RegistryFinder } from './with-client.ts'
@@ -79,30 +80,4 @@ export class RegistryCodecs {
       throw isUnusable ? new UnusableSchema(`${what} cannot be used: ${error.message}`) : error
     }
   }
-}
-
-/**
- * Fetches all that a schema refers to.
- * @param sources null while the references of that version are being fetched
- */
-export async function registeredSource(
-  registry: SchemaRegistry,
-  registered: RegisteredSchema,
-  sources = new Map<string, SchemaSource | null>(),
-): Promise<SchemaSource> {
-  const references: { name: string; source: SchemaSource }[] = []
-  for (const { name, subject, version } of registered.references) {
-    const key = `${subject}@${version}`
-    let source = sources.get(key)
-    if (source === null) throw new UnusableSchema(`schema ${key} refers to itself`)
-    sources.set(key, null)
-    source ??= await registeredSource(
-      registry,
-      await registry.version(subject, version, { deleted: true, qualified: true }),
-      sources,
-    )
-    sources.set(key, source)
-    references.push({ name, source })
-  }
-  return { schemaType: registered.schemaType, schema: registered.schema, references }
 }

@@ -3,8 +3,8 @@
  * no problem: nothing is lost, and only their owners know whether a name is still needed.
  */
 import { groupBy } from '../../base/maps.ts'
+import type { LogHolder } from '../../operations/retention/holds.ts'
 import { describeStalledHold, type TopicStalledHold } from '../../protocol/stalled-holds.ts'
-import type { LogHolder } from '../../services/http/operations/retention-holds.ts'
 import { print } from './terminal.ts'
 
 const rowsMax = 20

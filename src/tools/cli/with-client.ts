@@ -12,6 +12,7 @@ import {
   TlsFailed,
 } from '../../../client/client.ts'
 import { messageOf } from '../../base/errors.ts'
+import { OperationFailed } from '../../operations/errors.ts'
 import type { CommandConfig } from './command-config/command-config.ts'
 import {
   type ClusterChoice,
@@ -124,8 +125,9 @@ export function clientOptionsOf({ bootstrap }: ClusterChoice, config: CommandCon
   }
 }
 
-/** Converts a KafkaError, including its advice. Returns any other error as it is. */
+/** Converts the failure of an operation, or a KafkaError with its advice. Returns any other error as it is. */
 export function toCommandError(error: unknown, choice?: ClusterChoice): unknown {
+  if (error instanceof OperationFailed) return new CommandError(error.lines)
   if (!(error instanceof KafkaError)) return error
   if (error instanceof InvalidArgument) return new UsageError(error.message)
   const context = choice !== undefined && 'context' in choice ? `context ${choice.context}` : undefined

@@ -1,6 +1,8 @@
 /** Decides which configs a topic gets in the target. */
+
 import type { ConfigEntry } from '../../../client/client.ts'
 import { Refused } from '../../base/errors.ts'
+import { isSameValue } from '../../config/plain-values.ts'
 import type { MigrationRule } from '../../config/row.ts'
 import { table, topicSettingDefaults } from '../../config/table.ts'
 import { topicConfigOf } from '../../config/topic-settings.ts'
@@ -104,12 +106,6 @@ function withTimestampLimits(configs: readonly DescribedConfig[]): DescribedConf
 function isHigher(value: string | null, other: string | null | undefined): boolean {
   const limitOf = (text: string) => (Number(text) < 0 ? Infinity : Number(text))
   return value !== null && limitOf(value) > limitOf(other ?? '0')
-}
-
-export function isSameValue(name: string, wanted: string, present: string | null | undefined): boolean {
-  if (present === null || present === undefined) return false
-  if (name === 'cleanup.policy') return String(wanted.split(',').sort()) === String(present.split(',').sort())
-  return wanted === present || (wanted !== '' && present !== '' && Number(wanted) === Number(present))
 }
 
 function valueInTarget(

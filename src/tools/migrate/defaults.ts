@@ -1,8 +1,9 @@
 /** Finds the broker settings that differ between the clusters, and that applications would notice. */
 import type { ConfigEntry } from '../../../client/client.ts'
+import { isSameValue } from '../../config/plain-values.ts'
 import { coarserUnits } from '../../config/settings.ts'
 import { type SettingName, table, topicSettingDefaults } from '../../config/table.ts'
-import { type ConfigDifference, isSameValue } from './config-plan.ts'
+import type { ConfigDifference } from './config-plan.ts'
 import { type MigrationFinding, noteOn, type Remark } from './findings.ts'
 import { controllerSettings, type Side } from './side.ts'
 

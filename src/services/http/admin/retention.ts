@@ -5,15 +5,6 @@ import type { GroupPosition, GroupReport } from '../../../broker/status.ts'
 import { plainValue } from '../../../config/plain-values.ts'
 import { topicConfigOf } from '../../../config/topic-settings.ts'
 import { lagOf, startOffsetOf } from '../../../machines/share-state/state.ts'
-import { onGroup } from '../../../protocol/acl.ts'
-import { callerOf } from '../access/caller.ts'
-import { needsTopic } from '../access/route-access.ts'
-import type { HttpContext } from '../context.ts'
-import { retentionApi } from '../operations/retention.ts'
-import { HttpProblem } from '../problem.ts'
-import { type OperationRequest, serve } from '../serve.ts'
-import { describable, groupTypeOf } from './groups.ts'
-import { fromLeaders, partitionsWithLeaders, readerOf, topicMetadataOf } from './leaders.ts'
 import {
   assumeConfigs,
   delayedJobsOf,
@@ -25,7 +16,16 @@ import {
   shortensRetention,
   snapshotsOf,
   type TopicConfigs,
-} from './retention-preview.ts'
+} from '../../../operations/retention/preview.ts'
+import { onGroup } from '../../../protocol/acl.ts'
+import { callerOf } from '../access/caller.ts'
+import { needsTopic } from '../access/route-access.ts'
+import type { HttpContext } from '../context.ts'
+import { retentionApi } from '../operations/retention.ts'
+import { HttpProblem } from '../problem.ts'
+import { type OperationRequest, serve } from '../serve.ts'
+import { describable, groupTypeOf } from './groups.ts'
+import { fromLeaders, partitionsWithLeaders, readerOf, topicMetadataOf } from './leaders.ts'
 
 type RetentionRequest = OperationRequest<(typeof retentionApi)['GET /api/topics/:topic/retention']>
 

@@ -2,8 +2,8 @@
 import type { PartitionRetention } from '../../../../client/client.ts'
 import { sumOf } from '../../../base/sum.ts'
 import { listItems } from '../../../config/values.ts'
+import { pinnedGroups, type TopicConfigs, undoMsOf } from '../../../operations/retention/preview.ts'
 import { schemasTopicName } from '../../../protocol/schemas-topic.ts'
-import { pinnedGroups, type TopicConfigs, undoMsOf } from './retention-preview.ts'
 import {
   bytesToFree,
   type DiskContents,

@@ -1,18 +1,15 @@
 /** `lograft apply FILE` */
 import { messageOf } from '../../../base/errors.ts'
 import { NodeDisk } from '../../../io/node-disk.ts'
-import {
-  type ClusterDeclaration,
-  readDeclaration,
-} from '../../../testkit/embedded/declaration/declaration.ts'
-import { DeclarationError } from '../../../testkit/embedded/declaration/declaration-error.ts'
-import { changeCount, executePlan } from '../apply/execute-plan.ts'
-import { type ApplyPlan, type ApplyTarget, planDeclaration } from '../apply/plan.ts'
-import { planJson, planLines } from '../apply/plan-output.ts'
+import { type ClusterDeclaration, readDeclaration } from '../../../operations/declaration/declaration.ts'
+import { DeclarationError } from '../../../operations/declaration/declaration-error.ts'
+import { changeCount, executePlan } from '../../../operations/declaration/execute-plan.ts'
+import { type ApplyPlan, type ApplyTarget, planDeclaration } from '../../../operations/declaration/plan.ts'
 import { type ConfirmFlags, confirm } from '../confirm.ts'
 import { chooseCluster, describeChoice } from '../contexts/cluster-choice.ts'
 import { CommandError, NoRegistry, UsageError } from '../errors.ts'
 import { count } from '../format.ts'
+import { planJson, planLines } from '../plan-output.ts'
 import { print, printJson } from '../terminal.ts'
 import { type ClientFlags, type RegistryFinder, withClient } from '../with-client.ts'
 import { announceRegistry } from '../with-registry.ts'

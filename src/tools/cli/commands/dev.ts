@@ -71,7 +71,7 @@ export async function runDev(flags: DevFlags, version: string): Promise<void> {
 
 /** Reports a mistake in the file before any broker starts. */
 async function checkDeclaration(file: string): Promise<void> {
-  const { readDeclaration } = await import('../../../testkit/embedded/declaration/declaration.ts')
+  const { readDeclaration } = await import('../../../operations/declaration/declaration.ts')
   try {
     readDeclaration(new NodeDisk(), file, [])
   } catch (error) {

@@ -2,12 +2,12 @@
 import { BrokerRefused, KafkaError } from '../../../../client/client.ts'
 import { throwErrors } from '../../../../client/internal.ts'
 import { isInternalTopic } from '../../../broker/partitions/internal-topics.ts'
+import type { TopicFields } from '../../../operations/declaration/declaration.ts'
+import { declarationText } from '../../../operations/declaration/declaration-text.ts'
+import { declarableConfigs, isQueue } from '../../../operations/declaration/topic-difference.ts'
+import { readTopicStates, type TopicState } from '../../../operations/declaration/topic-states.ts'
 import { schemasTopicName } from '../../../protocol/schemas-topic.ts'
 import { nullIfRefused } from '../../../services/http/admin/full-brokers.ts'
-import { declarationText } from '../../../testkit/embedded/declaration/declaration-text.ts'
-import type { TopicOptions } from '../../../testkit/embedded/options.ts'
-import { declarableConfigs, isQueue } from '../apply/topic-difference.ts'
-import { readTopicStates, type TopicState } from '../apply/topic-states.ts'
 import { UsageError } from '../errors.ts'
 import { count } from '../format.ts'
 import { printBytes, printJson, printWarning } from '../terminal.ts'
@@ -47,7 +47,7 @@ export function runTopicExport(names: readonly string[], flags: ClientFlags): Pr
   })
 }
 
-function topicOf(state: TopicState): TopicOptions {
+function topicOf(state: TopicState): TopicFields {
   const { name, partitions, replicationFactors, overrides, configs } = state
   if (replicationFactors.length > 1)
     printWarning(`the file omits the replication factor of ${name}, which differs between its partitions`)

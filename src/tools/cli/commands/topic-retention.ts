@@ -3,8 +3,12 @@
 import type { Client, PartitionRetention, SegmentRetention } from '../../../../client/client.ts'
 import { hasSnapshotPolicy } from '../../../base/cleanup-policy.ts'
 import { messageOf } from '../../../base/errors.ts'
-import { describeHolders } from '../../../protocol/compaction-holders.ts'
-import { seriesLabel } from '../../../protocol/snapshot-series.ts'
+import {
+  describeHold,
+  describeHolder,
+  explainHold,
+  type LogHolder,
+} from '../../../operations/retention/holds.ts'
 import {
   assumeConfigs,
   describeSnapshots,
@@ -13,15 +17,11 @@ import {
   snapshotsOf,
   type TopicConfigs,
   undoMsOf,
-} from '../../../services/http/admin/retention-preview.ts'
-import {
-  describeHold,
-  describeHolder,
-  explainHold,
-  type LogHolder,
-} from '../../../services/http/operations/retention-holds.ts'
+} from '../../../operations/retention/preview.ts'
+import { previewWarnings, queueLimitWarnings } from '../../../operations/retention/warnings.ts'
+import { describeHolders } from '../../../protocol/compaction-holders.ts'
+import { seriesLabel } from '../../../protocol/snapshot-series.ts'
 import { byteSize, count, duration, named } from '../format.ts'
-import { previewWarnings, queueLimitWarnings } from '../retention-warnings.ts'
 import { warnOfGap } from '../snapshot-gaps.ts'
 import { printStalls } from '../stalled-holds.ts'
 import { print, printJson, printTable, printWarning } from '../terminal.ts'

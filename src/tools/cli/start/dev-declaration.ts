@@ -1,8 +1,9 @@
 /** Applies the file of `lograft dev` inside a broker's process, where that needs neither a port nor credentials. */
+import { KafkaError } from '../../../../client/client.ts'
 import type { SupervisedParts } from '../../../main.ts'
-import { applyDeclaration } from '../../../testkit/embedded/declaration/apply-declaration.ts'
-import { readDeclaration } from '../../../testkit/embedded/declaration/declaration.ts'
-import { DeclarationError } from '../../../testkit/embedded/declaration/declaration-error.ts'
+import { applyAtStart } from '../../../operations/declaration/apply-at-start.ts'
+import { readDeclaration } from '../../../operations/declaration/declaration.ts'
+import { DeclarationError } from '../../../operations/declaration/declaration-error.ts'
 
 /** Resolves with the mistake in the file, or null. */
 export async function applyDeclarationFile(
@@ -12,12 +13,10 @@ export async function applyDeclarationFile(
 ): Promise<string | null> {
   const { disk, clock } = broker.world
   try {
-    // Unlike a test, nobody stops a broker right afterwards, so a majority of the replicas is enough.
-    const target = { broker, services, nowMs: clock.now(), replicated: async () => {} }
-    await applyDeclaration(target, readDeclaration(disk, file, []), isFirstStart)
+    await applyAtStart(services, readDeclaration(disk, file, []), { isFirstStart, nowMs: clock.now() })
     return null
   } catch (error) {
-    if (error instanceof DeclarationError) return error.message
+    if (error instanceof DeclarationError || error instanceof KafkaError) return error.message
     throw error
   }
 }

@@ -1,7 +1,7 @@
 import t from 'tap'
 import { nodeWorld } from '../../../../src/io/node-world.ts'
-import { readDeclaration } from '../../../../src/testkit/embedded/declaration/declaration.ts'
-import { declarationText } from '../../../../src/testkit/embedded/declaration/declaration-text.ts'
+import { readDeclaration } from '../../../../src/operations/declaration/declaration.ts'
+import { declarationText } from '../../../../src/operations/declaration/declaration-text.ts'
 import { fileWriter } from '../../../tools/cli/apply/fixture.ts'
 
 t.test('names and values that YAML could take for something else are read back as they were', async (t) => {
@@ -48,6 +48,7 @@ t.test('names and values that YAML could take for something else are read back a
     '604800000',
     '1024',
     '10737418240',
+    '10000000000',
     '9223372036854775807',
   ]
   const topics = [
@@ -71,4 +72,5 @@ t.test('durations and sizes get units', async (t) => {
     declarationText([{ name: 'a', partitions: 2, configs }]),
     'topics:\n  - name: a\n    partitions: 2\n    configs:\n      retention.ms: 7d\n      retention.bytes: 10GiB\n      preallocate: false\n',
   )
+  t.match(declarationText([{ name: 'a', configs: { 'retention.bytes': '10000000000' } }]), 'bytes: 10GB\n')
 })

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import kafkajs from 'kafkajs'
 import t, { type Test } from 'tap'
 import { nodeWorld } from '../../../../src/io/node-world.ts'
-import { readDeclaration } from '../../../../src/testkit/embedded/declaration/declaration.ts'
+import { readDeclaration } from '../../../../src/operations/declaration/declaration.ts'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
 import { freePortsAt } from '../../../support/ports.ts'
 import { until } from '../../../support/until.ts'
@@ -168,7 +168,7 @@ t.test('a later start applies changes, and seeds only new topics', async (t) => 
   await (await start(example)).stop()
   await t.rejects(
     start(example.replace('partitions: 3', 'partitions: 2')),
-    /line 12: .*exists with 3 partitions/,
+    /line 13: .*exists with 3 partitions/,
   )
   await t.rejects(start(example.replace('type: long', 'type: boolean')), /line 2: .*incompatible/)
   const changed = example.replace('partitions: 3', 'partitions: 4').replace('7d', '1h')

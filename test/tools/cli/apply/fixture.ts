@@ -4,9 +4,13 @@ import { join } from 'node:path'
 import type { Test } from 'tap'
 import { type Client, SchemaRegistry } from '../../../../client/client.ts'
 import { nodeWorld } from '../../../../src/io/node-world.ts'
-import { readDeclaration } from '../../../../src/testkit/embedded/declaration/declaration.ts'
-import { changeCount, executePlan } from '../../../../src/tools/cli/apply/execute-plan.ts'
-import { type ApplyPlan, type PlanOptions, planDeclaration } from '../../../../src/tools/cli/apply/plan.ts'
+import { readDeclaration } from '../../../../src/operations/declaration/declaration.ts'
+import { changeCount, executePlan } from '../../../../src/operations/declaration/execute-plan.ts'
+import {
+  type ApplyPlan,
+  type PlanOptions,
+  planDeclaration,
+} from '../../../../src/operations/declaration/plan.ts'
 import { newDirectory } from '../../../support/directory.ts'
 
 /** Returns a function that writes kafka.yaml and returns its path. */

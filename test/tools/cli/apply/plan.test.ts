@@ -1,8 +1,8 @@
 // @slow starts a cluster
 import t from 'tap'
-import { planLines } from '../../../../src/tools/cli/apply/plan-output.ts'
+import { planLines } from '../../../../src/tools/cli/plan-output.ts'
 import { clientFor, clusterFor, valuesOf } from '../../../testkit/embedded/fixture.ts'
-import { applierFor, mistakesOf, topicsFile } from './fixture.ts'
+import { applierFor, fileWriter, mistakesOf, topicsFile } from './fixture.ts'
 
 const cluster = await clusterFor(t, { settings: { 'lograft.partitions.max': 200 } })
 const client = clientFor(t, cluster)
@@ -127,6 +127,16 @@ t.test('the replicas that a reassignment adds for a while are no difference', as
     0,
   )
   t.match(await mover.admin().listPartitionReassignments(), [{ topic: 'moved' }])
+})
+
+t.test('a cluster that starts with a file gets the queue that applying the file makes', async (t) => {
+  const file = topicsFile('{ name: invoices, configs: { lograft.queue: true }, records: [value: a] }')
+  await apply(file)
+  const started = clientFor(t, await clusterFor(t, { file: fileWriter(t)(file) }))
+  const queue = await started.admin().describeQueue('invoices')
+  t.match(queue, { deadLetterTopic: 'dlq.invoices', backoffMs: 5000, jobs: { ready: 1 } })
+  t.strictSame(queue, await admin.describeQueue('invoices'))
+  t.equal(await applierFor(t, started).apply(file), 0)
 })
 
 t.test('a queue without the configs of its group is pointed out', async (t) => {

@@ -2,7 +2,7 @@
 // @release
 import t from 'tap'
 import { SchemaRegistry } from '../../../../client/client.ts'
-import { planLines } from '../../../../src/tools/cli/apply/plan-output.ts'
+import { planLines } from '../../../../src/tools/cli/plan-output.ts'
 import { clientFor, clusterFor } from '../../../testkit/embedded/fixture.ts'
 import { applierFor, mistakesOf, topicsFile } from './fixture.ts'
 

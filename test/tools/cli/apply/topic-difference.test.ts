@@ -1,6 +1,6 @@
 import t from 'tap'
-import type { DeclaredTopic } from '../../../../src/testkit/embedded/declaration/declaration.ts'
-import { differenceOf } from '../../../../src/tools/cli/apply/topic-difference.ts'
+import type { DeclaredTopic } from '../../../../src/operations/declaration/declaration.ts'
+import { differenceOf } from '../../../../src/operations/declaration/topic-difference.ts'
 
 type Configs = Record<string, string>
 

@@ -1,5 +1,5 @@
 /** Shows which records a previewed retention policy would delete and when, and which groups have not processed them. */
-import { describeHold } from '../../../http/operations/retention-holds.ts'
+import { describeHold } from '../../../../operations/retention/holds.ts'
 import type { ResponseFrom } from '../../api/call.ts'
 import { formatCount, formatDuration, formatSize, plural, sum } from '../../text/format.ts'
 import { Message, Notice } from '../../ui/states.tsx'

@@ -1,6 +1,6 @@
 /** The names that hold the log of a topic with snapshots, and the state that they have saved for a key. */
 import { useState } from 'preact/hooks'
-import { describeHolder } from '../../../http/operations/retention-holds.ts'
+import { describeHolder } from '../../../../operations/retention/holds.ts'
 import { call, useRoute } from '../../api/call.ts'
 import { reloadQueries } from '../../api/use-query.ts'
 import { formatCount, formatTime } from '../../text/format.ts'

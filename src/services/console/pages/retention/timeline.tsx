@@ -1,6 +1,6 @@
 /** Draws each partition as a bar of segments on a common time axis, with markers for snapshots and groups. */
 
-import { explainHold } from '../../../http/operations/retention-holds.ts'
+import { explainHold } from '../../../../operations/retention/holds.ts'
 import { integerParameter, linkWith } from '../../address.ts'
 import { formatCount, formatDuration, formatSize, plural, sum } from '../../text/format.ts'
 import { Card } from '../../ui/page.tsx'

@@ -13,7 +13,10 @@ import {
 import { messageOf } from '../../base/errors.ts'
 import { groupBy } from '../../base/maps.ts'
 import { sumOf } from '../../base/sum.ts'
+import { formatDuration } from '../../base/units.ts'
+import { count, named } from '../../base/wording.ts'
 import { queueConfig } from '../../protocol/queues.ts'
+import { describeHold } from './holds.ts'
 import {
   delayedJobsOf,
   type ListedSeries,
@@ -23,9 +26,7 @@ import {
   shortensRetention,
   type TopicConfigs,
   uncoveredBelow,
-} from '../../services/http/admin/retention-preview.ts'
-import { describeHold } from '../../services/http/operations/retention-holds.ts'
-import { count, duration, named } from './format.ts'
+} from './preview.ts'
 
 export interface RetentionPreview {
   readonly topic: string
@@ -90,7 +91,7 @@ function deletionWarnings(
   )
   warn(
     forecasts.map(({ soon }) => soon),
-    `in the next ${duration(inMs)}`,
+    `in the next ${formatDuration(inMs)}`,
   )
   for (const [heldBy, held] of groupBy(
     forecasts.map((one) => one.held),

@@ -1,14 +1,14 @@
 /** Compares the schemas of a declaration file with a registry, validates the missing ones, and registers them. */
-import { type NewSchema, RegistryFailed, type SchemaRegistry } from '../../../../client/client.ts'
-import { messageOf } from '../../../base/errors.ts'
-import { encryptionRuleOf, parseRuleSet } from '../../../services/registry/contract.ts'
-import { type Direction, schemaTasks } from '../../../services/registry/schema-tasks.ts'
-import { parseLevel } from '../../../services/registry/setting-values.ts'
-import { loadCodec, type SchemaSource } from '../../../services/registry/value-codec.ts'
-import type { DeclaredSchema } from '../../../testkit/embedded/declaration/declaration.ts'
-import { DeclarationError } from '../../../testkit/embedded/declaration/declaration-error.ts'
-import type { SeedSchema } from '../../../testkit/embedded/declaration/seed-records.ts'
-import { registeredSource } from '../registry-codecs.ts'
+import { type NewSchema, RegistryFailed, type SchemaRegistry } from '../../../client/client.ts'
+import { messageOf } from '../../base/errors.ts'
+import { encryptionRuleOf, parseRuleSet } from '../../services/registry/contract.ts'
+import { registeredSource } from '../../services/registry/registered-source.ts'
+import { type Direction, schemaTasks } from '../../services/registry/schema-tasks.ts'
+import { parseLevel } from '../../services/registry/setting-values.ts'
+import { loadCodec, type SchemaSource } from '../../services/registry/value-codec.ts'
+import type { DeclaredSchema } from './declaration.ts'
+import { DeclarationError } from './declaration-error.ts'
+import type { SeedSchema } from './seed-records.ts'
 
 export type SchemaChange =
   | {

@@ -1,17 +1,20 @@
 /** The requests that create or change one topic. Each is first sent as a validation. */
-import type { Admin, CreatedTopic } from '../../../../client/client.ts'
-import { asKafkaError, checkQueueSupported, setUpQueueGroup } from '../../../../client/internal.ts'
-import { queueConfig } from '../../../protocol/queues.ts'
-import type { DeclaredTopic } from '../../../testkit/embedded/declaration/declaration.ts'
-import { topicError } from '../../../testkit/embedded/declaration/topic-rules.ts'
-import { becomesQueue, isQueue, type TopicDifference } from './topic-difference.ts'
+import { type Admin, type CreatedTopic, KafkaError } from '../../../client/client.ts'
+import { asKafkaError, checkQueueSupported, setUpQueueGroup } from '../../../client/internal.ts'
+import { queueConfig } from '../../protocol/queues.ts'
+import type { DeclaredTopic } from './declaration.ts'
+import { DeclarationError } from './declaration-error.ts'
+import { becomesQueue, differenceOf, isQueue, type TopicDifference } from './topic-difference.ts'
+import { sizeConflictOf, topicError } from './topic-rules.ts'
+import { readTopicStates } from './topic-states.ts'
 
 /** Resolves with the size of a new topic, and with null for an existing one. @throws DeclarationError */
 export async function changeTopic(
   admin: Admin,
   difference: TopicDifference,
-  options: { readonly validateOnly: boolean },
+  { validateOnly, start }: { readonly validateOnly: boolean; readonly start?: string },
 ): Promise<CreatedTopic | null> {
+  const options = { validateOnly }
   const { declared, state, configs, partitions } = difference
   const { name, replicationFactor } = declared
   let created: CreatedTopic | undefined
@@ -23,7 +26,7 @@ export async function changeTopic(
         await setUpQueueGroup(cluster, name, { replicationFactor }, options)
       }, 'createQueue')
     if (state === null) {
-      const own = options.validateOnly ? declared.configs : configsToCreate(declared)
+      const own = validateOnly ? declared.configs : configsToCreate(declared)
       const topic = { name, partitions: declared.partitions, replicationFactor, configs: own }
       ;[created] = await admin.createTopics([topic], options)
     } else if (configs.length > 0) {
@@ -33,8 +36,21 @@ export async function changeTopic(
     if (partitions !== null) await admin.createPartitions(name, partitions, options)
     return created ?? null
   } catch (cause) {
-    throw topicError(declared, cause, lineOf(declared, asKafkaError(cause).code))
+    const { code } = asKafkaError(cause)
+    if (start === undefined || code !== 'TOPIC_ALREADY_EXISTS')
+      throw topicError(declared, cause, lineOf(declared, code))
+    return await changeTopic(admin, await differenceFromEarlyTopic(admin, declared), options)
   }
+}
+
+/** A client has created the topic since the plan was made. @throws DeclarationError */
+async function differenceFromEarlyTopic(admin: Admin, declared: DeclaredTopic): Promise<TopicDifference> {
+  await admin.withCluster((cluster) => cluster.topic(declared.name), 'describeTopics')
+  const state = (await readTopicStates(admin, [declared.name])).get(declared.name) ?? null
+  if (state instanceof KafkaError) throw topicError(declared, state)
+  const conflict = state && sizeConflictOf(declared, state)
+  if (conflict) throw new DeclarationError(declared.sizeLines[conflict.key], conflict.reason)
+  return differenceOf(declared, state, false)
 }
 
 /**

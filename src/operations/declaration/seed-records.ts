@@ -1,15 +1,16 @@
 /** The records of a declaration file, their serialization, and how they are written. */
-import type { Producer, ProducerRecord } from '../../../../client/client.ts'
-import { parseChoice } from '../../../base/choices.ts'
-import { messageOf } from '../../../base/errors.ts'
-import type { Disk } from '../../../io/world.ts'
+import type { Producer, ProducerRecord } from '../../../client/client.ts'
+import { parseChoice } from '../../base/choices.ts'
+import { messageOf } from '../../base/errors.ts'
+import { hintFor } from '../../config/name-hints.ts'
+import type { Disk } from '../../io/world.ts'
 import {
   InvalidRecord,
   objectOf,
   type Part,
   recordMembers,
   type Written,
-} from '../../../services/notation/members.ts'
+} from '../../services/notation/members.ts'
 import {
   type ContentDefaults,
   type DecodedContent,
@@ -17,10 +18,9 @@ import {
   type ParsedRecord,
   parseJsonRecord,
   serializeContent,
-} from '../../../services/notation/parse-record.ts'
-import { RecordLines } from '../../../services/notation/split-records.ts'
-import type { ValueCodec } from '../../../services/registry/value-codec.ts'
-import { hintFor } from '../check-options.ts'
+} from '../../services/notation/parse-record.ts'
+import { RecordLines } from '../../services/notation/split-records.ts'
+import type { ValueCodec } from '../../services/registry/value-codec.ts'
 import { DeclarationError, type FileLine } from './declaration-error.ts'
 import { besideFile, readDeclaredFile } from './declared-files.ts'
 import { YamlFields } from './yaml-fields.ts'

@@ -1,25 +1,31 @@
 /** Registers declared schemas directly in a broker's store, which needs neither HTTP nor credentials. */
-import { messageOf } from '../../../base/errors.ts'
-import type { BrokerServices } from '../../../main.ts'
-import { encryptionRuleOf } from '../../../services/registry/contract.ts'
-import { sourceOf } from '../../../services/registry/references.ts'
-import { register } from '../../../services/registry/registration.ts'
-import { SchemaAnalysis } from '../../../services/registry/schema-analysis.ts'
-import type { SubjectAccess } from '../../../services/registry/schema-request.ts'
-import { parseLevel } from '../../../services/registry/setting-values.ts'
-import { changeConfig } from '../../../services/registry/settings.ts'
-import type { StoredSchema } from '../../../services/registry/stored-schema.ts'
-import { defaultContext } from '../../../services/registry/subject-names.ts'
-import { loadCodec } from '../../../services/registry/value-codec.ts'
+import { messageOf } from '../../base/errors.ts'
+import type { Workers } from '../../io/workers.ts'
+import { encryptionRuleOf } from '../../services/registry/contract.ts'
+import { sourceOf } from '../../services/registry/references.ts'
+import { register } from '../../services/registry/registration.ts'
+import { SchemaAnalysis } from '../../services/registry/schema-analysis.ts'
+import type { SubjectAccess } from '../../services/registry/schema-request.ts'
+import { parseLevel } from '../../services/registry/setting-values.ts'
+import { changeConfig } from '../../services/registry/settings.ts'
+import type { SharedSchemaStore } from '../../services/registry/shared-store.ts'
+import type { StoredSchema } from '../../services/registry/stored-schema.ts'
+import { defaultContext } from '../../services/registry/subject-names.ts'
+import { loadCodec } from '../../services/registry/value-codec.ts'
 import type { ClusterDeclaration, DeclaredSchema } from './declaration.ts'
 import { DeclarationError } from './declaration-error.ts'
 import { type SeedSchema, seedSchemaNames } from './seed-records.ts'
+
+export interface LocalRegistry {
+  readonly schemas: SharedSchemaStore
+  readonly workers: Workers
+}
 
 const access: SubjectAccess = { mayDescribe: () => true, mayRead: () => true, requireReferenced: () => {} }
 
 /** Returns the schemas that the seed records need. @throws DeclarationError */
 export async function applySchemas(
-  services: BrokerServices,
+  services: LocalRegistry,
   { schemas, topics }: ClusterDeclaration,
   nowMs: number,
 ): Promise<SeedSchema[]> {
@@ -47,7 +53,7 @@ export async function applySchemas(
 
 /** @param versions the version that each subject's last declaration has got */
 async function registerDeclared(
-  { schemas, workers }: BrokerServices,
+  { schemas, workers }: LocalRegistry,
   declared: DeclaredSchema,
   versions: ReadonlyMap<string, number>,
   registeredMs: number,

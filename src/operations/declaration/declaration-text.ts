@@ -1,16 +1,17 @@
 /** Writes topics as a declaration file, from which `readDeclaration` gets the same values. */
 import { stringify } from 'yaml'
-import { timeUnits, unitOf } from '../../../base/units.ts'
-import type { TopicOptions } from '../options.ts'
+import { timeUnits, unitOf } from '../../base/units.ts'
+import type { TopicFields } from './declaration.ts'
 
 type Multiples = readonly (readonly [suffix: string, size: number])[]
 
 const durations: Multiples = Object.entries(timeUnits).slice(1)
 const sizes: Multiples = ['KiB', 'MiB', 'GiB', 'TiB'].map((suffix, at) => [suffix, 1024 ** (at + 1)])
+const decimalSizes: Multiples = ['MB', 'GB', 'TB'].map((suffix, at) => [suffix, 1000 ** (at + 2)])
 
-export function declarationText(topics: readonly TopicOptions[]): string {
-  const written = topics.map(({ configs = {}, ...topic }) => {
-    const entries = Object.entries(configs).map(([name, value]) => [name, scalarOf(name, String(value))])
+export function declarationText(topics: readonly TopicFields[]): string {
+  const written = topics.map(({ configs, ...topic }) => {
+    const entries = Object.entries(configs).map(([name, value]) => [name, scalarOf(name, value)])
     return { ...topic, ...(entries.length > 0 && { configs: Object.fromEntries(entries) }) }
   })
   return stringify({ topics: written }, { lineWidth: 0, blockQuote: false })
@@ -30,5 +31,8 @@ export function withUnit(name: string, value: string): string {
   const unit = unitOf(name)
   const multiples = unit === 'milliseconds' ? durations : unit === 'bytes' ? sizes : []
   const [suffix, size] = multiples.findLast(([, size]) => amount % size === 0) ?? ['', 1]
-  return `${amount / size}${suffix}`
+  // A round decimal size may happen to be a multiple of 1024, but nobody recognizes 10GB as 9765625KiB.
+  const decimal =
+    suffix.endsWith('iB') && decimalSizes.findLast(([, one]) => one > size && amount % one === 0)
+  return decimal ? `${amount / decimal[1]}${decimal[0]}` : `${amount / size}${suffix}`
 }

@@ -1,8 +1,8 @@
 /** Reads a declaration file, and the files that it names. */
-import { messageOf } from '../../../base/errors.ts'
-import { decodeStrictText } from '../../../io/strict-text.ts'
-import type { Disk } from '../../../io/world.ts'
-import { readWholeFile } from '../../../log/files/whole-file.ts'
+import { messageOf } from '../../base/errors.ts'
+import { decodeStrictText } from '../../io/strict-text.ts'
+import type { Disk } from '../../io/world.ts'
+import { readWholeFile } from '../../log/files/whole-file.ts'
 import { DeclarationError, type FileLine } from './declaration-error.ts'
 
 /** The parser of YAML takes about a hundred times a file's size in memory. */

@@ -1,13 +1,12 @@
 /** Makes the changes of a validated plan. Nothing is undone after a failure, because a second run makes the rest. */
-import { setTimeout } from 'node:timers/promises'
-import { type Admin, KafkaError } from '../../../../client/client.ts'
-import { mapConcurrently } from '../../../../client/internal.ts'
-import { DeclarationError } from '../../../testkit/embedded/declaration/declaration-error.ts'
-import { produceSeeds, seedProducerOptions } from '../../../testkit/embedded/declaration/seed-records.ts'
-import { CommandError } from '../errors.ts'
-import { count, named } from '../format.ts'
+import { type Admin, KafkaError } from '../../../client/client.ts'
+import { type Cluster, mapConcurrently } from '../../../client/internal.ts'
+import { count, named } from '../../base/wording.ts'
+import { OperationFailed } from '../errors.ts'
+import { DeclarationError } from './declaration-error.ts'
 import { type ApplyPlan, type ApplyTarget, codecsFor, encodedSeedsOf, type TopicPlan } from './plan.ts'
 import { changeSchema, planSchemas } from './schema-plan.ts'
+import { produceSeeds, seedProducerOptions } from './seed-records.ts'
 import { changeTopic } from './topic-changes.ts'
 import { becomesQueue, differenceOf, isChange } from './topic-difference.ts'
 import { readTopicStates } from './topic-states.ts'
@@ -19,10 +18,17 @@ const settlePollMs = 100
 export const changeCount = ({ schemas, topics }: ApplyPlan): number =>
   schemas.changes.length + topics.filter(isChange).length
 
-/** @throws CommandError that says how far it got */
-export async function executePlan({ client, registry }: ApplyTarget, plan: ApplyPlan): Promise<void> {
+/** @throws OperationFailed that says how far it got */
+export async function executePlan(
+  target: ApplyTarget,
+  plan: ApplyPlan,
+  onCreated?: (topic: string) => void,
+): Promise<void> {
+  const { client, registry } = target
   const admin = client.admin()
-  const changed = plan.topics.filter(isChange)
+  const isFirstStart = plan.options.start === 'first'
+  const getsSeeds = ({ state }: TopicPlan): boolean => state === null || isFirstStart
+  const changed = plan.topics.filter((topic) => isChange(topic) || getsSeeds(topic))
   const unseeded = new Set<string>()
   let done = 0
   try {
@@ -35,16 +41,14 @@ export async function executePlan({ client, registry }: ApplyTarget, plan: Apply
       // The records need the ids that the schemas have just got.
       schemas = await planSchemas(registry, plan.declaration.schemas)
     }
-    const codecs = await codecsFor(
-      changed.filter(({ state }) => state === null),
-      schemas,
-    )
+    const codecs = await codecsFor(target, changed.filter(getsSeeds), schemas)
     const producer = client.producer({ ...seedProducerOptions, createTopics: false })
     const change = async (topic: TopicPlan): Promise<void> => {
-      const seeds = topic.state === null ? encodedSeedsOf(topic.declared, codecs) : []
-      await changeTopic(admin, topic, { validateOnly: false })
+      const seeds = getsSeeds(topic) ? encodedSeedsOf(topic.declared, codecs) : []
+      const isCreated = (await changeTopic(admin, topic, { ...plan.options, validateOnly: false })) !== null
+      if (isCreated) onCreated?.(topic.declared.name)
       unseeded.add(topic.declared.name)
-      await produceSeeds(producer, seeds)
+      if (isCreated || isFirstStart) await produceSeeds(producer, seeds)
       unseeded.delete(topic.declared.name)
       // This creates the group itself, so that its jobs are counted before the first worker runs.
       if (becomesQueue(topic)) await admin.createQueue(topic.declared.name)
@@ -58,20 +62,32 @@ export async function executePlan({ client, registry }: ApplyTarget, plan: Apply
     await mapConcurrently(changed.filter(becomesQueue), change)
   } catch (error) {
     if (!(error instanceof DeclarationError || error instanceof KafkaError)) throw error
-    throw new CommandError([
-      error.message,
-      `${done} of ${count(changeCount(plan), 'change')} completed; run the command again to make the rest`,
-      ...(unseeded.size > 0
-        ? [`first delete ${named('topic', [...unseeded])}, whose records were not all written`]
-        : []),
-    ])
+    throw new OperationFailed(
+      [
+        error.message,
+        `${done} of ${count(changeCount(plan), 'change')} completed; run the command again to make the rest`,
+        ...(unseeded.size > 0
+          ? [`first delete ${named('topic', [...unseeded])}, whose records were not all written`]
+          : []),
+      ],
+      { cause: error },
+    )
   }
-  await awaitVisible(admin, changed, plan.options.prunes)
+  if (plan.options.start === undefined)
+    await admin.withCluster(
+      (cluster) => awaitVisible(admin, cluster, changed, plan.options.prunes),
+      'describeTopics',
+    )
 }
 
 /** Waits until the cluster shows the changes, so that a check right afterwards finds no drift. */
-async function awaitVisible(admin: Admin, topics: readonly TopicPlan[], prunes: boolean): Promise<void> {
-  const deadline = performance.now() + settleMs
+async function awaitVisible(
+  admin: Admin,
+  { clock, scope }: Cluster,
+  topics: readonly TopicPlan[],
+  prunes: boolean,
+): Promise<void> {
+  const deadline = clock.monotonic() + settleMs
   let left = topics.map(({ declared }) => declared)
   for (;;) {
     const states = await readTopicStates(
@@ -84,10 +100,10 @@ async function awaitVisible(admin: Admin, topics: readonly TopicPlan[], prunes: 
       return !(state instanceof KafkaError) && isChange(differenceOf(declared, state, prunes))
     })
     if (left.length === 0) return
-    if (performance.now() > deadline)
-      throw new CommandError(
+    if (clock.monotonic() > deadline)
+      throw new OperationFailed(
         `the cluster has accepted all changes, but still differs from the file in ${count(left.length, 'topic')}: --check shows how`,
       )
-    await setTimeout(settlePollMs)
+    await scope.sleep(settlePollMs)
   }
 }

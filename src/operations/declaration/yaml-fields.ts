@@ -1,5 +1,5 @@
 /** Typed access to the keys of a YAML map. Every method throws a DeclarationError that names the line. */
-import { hintFor } from '../check-options.ts'
+import { hintFor } from '../../config/name-hints.ts'
 import { DeclarationError } from './declaration-error.ts'
 import type { YamlEntry, YamlValue } from './yaml-tree.ts'
 

@@ -1,9 +1,14 @@
 /** Shows a plan as text or JSON. `+` marks what is created, `~` what changes, and `!` what needs a confirmation. */
-import { withUnit } from '../../../testkit/embedded/declaration/declaration-text.ts'
-import { count } from '../format.ts'
-import type { ApplyPlan, TopicPlan } from './plan.ts'
-import type { SchemaChange } from './schema-plan.ts'
-import { becomesQueue, type ConfigChange, defaultAfter, isChange } from './topic-difference.ts'
+import { withUnit } from '../../operations/declaration/declaration-text.ts'
+import type { ApplyPlan, TopicPlan } from '../../operations/declaration/plan.ts'
+import type { SchemaChange } from '../../operations/declaration/schema-plan.ts'
+import {
+  becomesQueue,
+  type ConfigChange,
+  defaultAfter,
+  isChange,
+} from '../../operations/declaration/topic-difference.ts'
+import { count } from './format.ts'
 
 function isWorthShowing(topic: TopicPlan): boolean {
   return isChange(topic) || topic.notes.length > 0 || Object.keys(topic.kept).length > 0

@@ -2,15 +2,14 @@
  * Reads and validates a declaration file, which lists the topics, schemas and seed records of a cluster
  * (docs/reference/declaration-file.md). No broker is needed.
  */
-import type { SchemaType } from '../../../../client/client.ts'
-import { parseChoice } from '../../../base/choices.ts'
-import { Refused } from '../../../base/errors.ts'
-import { hasMachine } from '../../../broker/partitions/internal-topics.ts'
-import { plainValue } from '../../../config/plain-values.ts'
-import type { Disk } from '../../../io/world.ts'
-import { schemasTopicName } from '../../../protocol/schemas-topic.ts'
-import { detectSchemaType, schemaTypeNames } from '../../../services/registry/type-detection.ts'
-import type { TopicOptions } from '../options.ts'
+import type { SchemaType } from '../../../client/client.ts'
+import { parseChoice } from '../../base/choices.ts'
+import { Refused } from '../../base/errors.ts'
+import { hasMachine } from '../../broker/partitions/internal-topics.ts'
+import { plainValue } from '../../config/plain-values.ts'
+import type { Disk } from '../../io/world.ts'
+import { schemasTopicName } from '../../protocol/schemas-topic.ts'
+import { detectSchemaType, schemaTypeNames } from '../../services/registry/type-detection.ts'
 import { DeclarationError, type FileLine } from './declaration-error.ts'
 import { besideFile, readDeclaredFile } from './declared-files.ts'
 import { type SeedRecord, schemaChoiceKeys, seedRecordsOf } from './seed-records.ts'
@@ -37,9 +36,15 @@ interface DeclaredReference {
   readonly version: number | undefined
 }
 
-export interface DeclaredTopic extends TopicOptions {
-  readonly at: FileLine
+export interface TopicFields {
+  readonly name: string
+  readonly partitions?: number | undefined
+  readonly replicationFactor?: number | undefined
   readonly configs: Readonly<Record<string, string>>
+}
+
+export interface DeclaredTopic extends TopicFields {
+  readonly at: FileLine
   readonly configLines: ReadonlyMap<string, FileLine>
   /** The line of the topic stands in for a key that it omits. */
   readonly sizeLines: Readonly<Record<'partitions' | 'replicationFactor', FileLine>>
@@ -53,7 +58,7 @@ export interface DeclaredTopic extends TopicOptions {
 export function readDeclaration(
   disk: Disk,
   path: string,
-  otherTopics: readonly TopicOptions[],
+  otherTopics: readonly { readonly name: string }[],
 ): ClusterDeclaration {
   const root = parseYamlTree(readDeclaredFile(disk, path, { path, line: null }), path)
   if (root.kind === 'null') return { schemas: [], topics: [] }

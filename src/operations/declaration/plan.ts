@@ -1,36 +1,33 @@
 /** Compares a declaration file with a cluster, and validates every change, without making any. */
-import { type Admin, type Client, KafkaError, type SchemaRegistry } from '../../../../client/client.ts'
+import { type Admin, type Client, KafkaError, type SchemaRegistry } from '../../../client/client.ts'
 import {
   type Cluster,
   configOfEach,
   deadLetterConfig,
   mapConcurrently,
   numericConfig,
-} from '../../../../client/internal.ts'
-import { ineffectiveLimits } from '../../../base/cleanup-policy.ts'
-import { sumOf } from '../../../base/sum.ts'
-import { isInternalTopic } from '../../../broker/partitions/internal-topics.ts'
-import { batchHeaderSize } from '../../../records/batch.ts'
-import type { ClusterDeclaration, DeclaredTopic } from '../../../testkit/embedded/declaration/declaration.ts'
-import { DeclarationError } from '../../../testkit/embedded/declaration/declaration-error.ts'
-import {
-  type EncodedSeed,
-  encodeSeed,
-  type SeedSchema,
-  seedSchemaNames,
-} from '../../../testkit/embedded/declaration/seed-records.ts'
-import { sizeConflictOf, topicError } from '../../../testkit/embedded/declaration/topic-rules.ts'
-import { count } from '../format.ts'
-import { risksOf } from './deletion-risks.ts'
+} from '../../../client/internal.ts'
+import { ineffectiveLimits } from '../../base/cleanup-policy.ts'
+import { sumOf } from '../../base/sum.ts'
+import { count } from '../../base/wording.ts'
+import { isInternalTopic } from '../../broker/partitions/internal-topics.ts'
+import { batchHeaderSize } from '../../records/batch.ts'
+import type { ClusterDeclaration, DeclaredTopic } from './declaration.ts'
+import { DeclarationError } from './declaration-error.ts'
+import { movedKeysWarning, risksOf } from './deletion-risks.ts'
 import { planSchemas, type SchemaPlan, seedSchemasOf } from './schema-plan.ts'
+import { type EncodedSeed, encodeSeed, type SeedSchema, seedSchemaNames } from './seed-records.ts'
 import { changeTopic } from './topic-changes.ts'
 import { differenceOf, hasPolicy, isChange, isQueue, type TopicDifference } from './topic-difference.ts'
+import { sizeConflictOf, topicError } from './topic-rules.ts'
 import { readTopicStates, type TopicLookup } from './topic-states.ts'
 
 export interface ApplyTarget {
   readonly client: Client
   /** null if the file has no schemas. */
   readonly registry: SchemaRegistry | null
+  /** The schemas of the records, if the caller has registered them itself instead of giving a registry. */
+  readonly registered?: readonly SeedSchema[]
 }
 
 export interface PlanOptions {
@@ -38,6 +35,11 @@ export interface PlanOptions {
   readonly prunes: boolean
   /** Whether the user needs the rights for the changes. If not, what the user may not validate is assumed to be valid. */
   readonly needsRights: boolean
+  /**
+   * Set while a cluster starts with the file. Nobody can confirm a risk then, and a client that was waiting for the port
+   * may create a declared topic at any moment. At the first start, such a topic gets its records too.
+   */
+  readonly start?: 'first' | 'later'
 }
 
 export interface TopicPlan extends TopicDifference {
@@ -64,13 +66,15 @@ const conflictAdvice = {
   partitions: 'declare that, because partitions cannot be removed',
   replicationFactor:
     'declare that, or first change it with lograft cluster rebalance or lograft cluster reassign',
+  start: 'declare that, or delete the topic or the data directory',
 }
 
 export async function planDeclaration(
-  { client, registry }: ApplyTarget,
+  target: ApplyTarget,
   declaration: ClusterDeclaration,
   options: PlanOptions,
 ): Promise<ApplyPlan> {
+  const { client, registry } = target
   const admin = client.admin()
   const rejections: DeclarationError[] = []
   const conflicts: DeclarationError[] = []
@@ -92,29 +96,37 @@ export async function planDeclaration(
       conflicts.push(
         new DeclarationError(
           declared.sizeLines[conflict.key],
-          `${conflict.reason}; ${conflictAdvice[conflict.key]}`,
+          `${conflict.reason}; ${conflictAdvice[options.start === undefined ? conflict.key : 'start']}`,
         ),
       )
-    return differenceOf(declared, state, options.prunes)
+    const difference = differenceOf(declared, state, options.prunes)
+    const warning = options.start === 'later' ? movedKeysWarning(difference) : null
+    if (warning !== null) {
+      const advice = `To add the partitions, declare ${state?.partitions} for now, and run lograft topic alter ${declared.name} --partitions ${declared.partitions}`
+      conflicts.push(new DeclarationError(declared.sizeLines.partitions, `${warning}. ${advice}`))
+    }
+    return difference
   })
   const incomplete = await incompleteQueues(admin, differences)
   const topics = await mapConcurrently(differences, async (difference): Promise<TopicPlan> => {
     let isValid = true
-    const created = await changeTopic(admin, difference, { validateOnly: true }).catch((error: Error) => {
-      isValid =
-        !options.needsRights &&
-        error.cause instanceof KafkaError &&
-        error.cause.code.endsWith('_AUTHORIZATION_FAILED')
-      // A broker that does not respond would cost a timeout for each further topic.
-      if (error.cause instanceof KafkaError && error.cause.retriable) throw error.cause
-      return isValid ? null : reject(error)
-    })
+    const created = await changeTopic(admin, difference, { ...options, validateOnly: true }).catch(
+      (error: Error) => {
+        isValid =
+          !options.needsRights &&
+          error.cause instanceof KafkaError &&
+          error.cause.code.endsWith('_AUTHORIZATION_FAILED')
+        // A broker that does not respond would cost a timeout for each further topic.
+        if (error.cause instanceof KafkaError && error.cause.retriable) throw error.cause
+        return isValid ? null : reject(error)
+      },
+    )
     const known = (key: keyof TopicPlan['size']) =>
       (created?.[key] ?? 0) > 0 ? created?.[key] : difference.declared[key]
     return {
       ...difference,
       size: { partitions: known('partitions'), replicationFactor: known('replicationFactor') },
-      risks: isValid ? await risksOf(client, difference) : [],
+      risks: isValid && options.start === undefined ? await risksOf(client, difference) : [],
       notes: notesOf(difference, incomplete),
     }
   })
@@ -123,7 +135,7 @@ export async function planDeclaration(
   const checks = [checkNames, checkPartitionLimit, ...(schemas === null ? [] : [checkSeeds])]
   // The brokers validate each topic by itself, and no record.
   if (rejections.length === 0 && topics.some(isChange))
-    for (const check of checks) await check({ admin, topics, schemas: schemas ?? none }).catch(reject)
+    for (const check of checks) await check({ target, admin, topics, schemas: schemas ?? none }).catch(reject)
   rejections.sort((a, b) => (a.line ?? 0) - (b.line ?? 0))
   return { options, declaration, schemas: schemas ?? none, topics, conflicts, rejections }
 }
@@ -156,6 +168,7 @@ function notesOf({ declared, state, kept }: TopicDifference, incomplete: Readonl
 }
 
 interface Draft {
+  readonly target: ApplyTarget
   readonly admin: Admin
   readonly topics: readonly TopicPlan[]
   readonly schemas: SchemaPlan
@@ -192,10 +205,10 @@ async function checkPartitionLimit({ admin, topics }: Draft): Promise<void> {
   }
 }
 
-async function checkSeeds({ admin, topics, schemas }: Draft): Promise<void> {
+async function checkSeeds({ target, admin, topics, schemas }: Draft): Promise<void> {
   const seeded = topics.filter(({ declared, state }) => state === null && declared.records.length > 0)
   if (seeded.length === 0) return
-  const codecs = await codecsFor(seeded, schemas)
+  const codecs = await codecsFor(target, seeded, schemas)
   const defaultBytesMax = await brokerLimit(admin, 'message.max.bytes')
   for (const { declared, size } of seeded) {
     const bytesMax = Number(declared.configs['max.message.bytes'] ?? defaultBytesMax ?? Infinity)
@@ -212,10 +225,17 @@ async function checkSeeds({ admin, topics, schemas }: Draft): Promise<void> {
   }
 }
 
-export function codecsFor(topics: readonly TopicDifference[], schemas: SchemaPlan): Promise<SeedSchema[]> {
-  return seedSchemasOf(
-    schemas,
-    new Set(topics.flatMap(({ declared }) => declared.records.flatMap(seedSchemaNames))),
+export async function codecsFor(
+  { registered }: ApplyTarget,
+  topics: readonly TopicDifference[],
+  schemas: SchemaPlan,
+): Promise<readonly SeedSchema[]> {
+  return (
+    registered ??
+    (await seedSchemasOf(
+      schemas,
+      new Set(topics.flatMap(({ declared }) => declared.records.flatMap(seedSchemaNames))),
+    ))
   )
 }
 

@@ -1,10 +1,10 @@
 /** Reads what a declaration file can say about a cluster's topics, with a few requests for many topics. */
-import { type Admin, BrokerRefused, type KafkaError, type TopicMetadata } from '../../../../client/client.ts'
-import { type Cluster, partitionName, refused } from '../../../../client/internal.ts'
-import { DescribeConfigs } from '../../../protocol/apis/describe-configs.ts'
-import type { ResponseOf } from '../../../protocol/notation.ts'
-import type { TopicConfigs } from '../../../services/http/admin/retention-preview.ts'
-import type { TopicSize } from '../../../testkit/embedded/declaration/topic-rules.ts'
+import { type Admin, BrokerRefused, type KafkaError, type TopicMetadata } from '../../../client/client.ts'
+import { type Cluster, partitionName, refused } from '../../../client/internal.ts'
+import { DescribeConfigs } from '../../protocol/apis/describe-configs.ts'
+import type { ResponseOf } from '../../protocol/notation.ts'
+import type { TopicConfigs } from '../retention/preview.ts'
+import type { TopicSize } from './topic-rules.ts'
 
 export interface TopicState extends TopicSize {
   readonly name: string

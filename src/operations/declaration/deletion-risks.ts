@@ -2,26 +2,21 @@
  * Finds out what a change of an existing topic would delete. The retention preview does the counting. Whatever it cannot
  * count is a risk too, because only a count of zero shows that nothing is lost.
  */
-import type { Client, TopicPartition } from '../../../../client/client.ts'
-import { asKafkaError, type RetentionForecast } from '../../../../client/internal.ts'
-import { retentionLimits } from '../../../base/cleanup-policy.ts'
-import { listItems } from '../../../config/values.ts'
-import { growthWarning } from '../../../operations/add-partitions.ts'
-import { keepPendingConfig, queueConfig } from '../../../protocol/queues.ts'
-import { snapshotsTopicOf } from '../../../protocol/snapshot-format.ts'
-import {
-  shortensRetention,
-  snapshotsOf,
-  type TopicConfigs,
-  undoMsOf,
-} from '../../../services/http/admin/retention-preview.ts'
-import { duration } from '../format.ts'
+import type { Client, TopicPartition } from '../../../client/client.ts'
+import { asKafkaError, type RetentionForecast } from '../../../client/internal.ts'
+import { retentionLimits } from '../../base/cleanup-policy.ts'
+import { formatDuration } from '../../base/units.ts'
+import { listItems } from '../../config/values.ts'
+import { keepPendingConfig, queueConfig } from '../../protocol/queues.ts'
+import { snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
+import { growthWarning } from '../add-partitions.ts'
+import { shortensRetention, snapshotsOf, type TopicConfigs, undoMsOf } from '../retention/preview.ts'
 import {
   forecastsOf,
   previewWarnings,
   queueLimitWarnings,
   type RetentionPreview,
-} from '../retention-warnings.ts'
+} from '../retention/warnings.ts'
 import {
   canonicalValue,
   defaultAfter,
@@ -71,7 +66,7 @@ const rollbackConfig = 'lograft.snapshot.rollback.ms'
 
 /** Returns a sentence for each consequence that needs a confirmation. */
 export async function risksOf(client: Client, difference: TopicDifference): Promise<string[]> {
-  const { state, configs, partitions } = difference
+  const { state, configs } = difference
   if (state === null) return []
   const edits = configs.map(({ name, to }): Edit => {
     const value = to ?? defaultAfter(difference, name) ?? undefined
@@ -86,13 +81,7 @@ export async function risksOf(client: Client, difference: TopicDifference): Prom
     .map((name) => ({ name, to: defaultAfter(difference, name) ?? undefined }))
   const proposed = { ...state.configs, ...knownValues([...inheritedLimits, ...edits]) }
   const risks = kindRisks(state.configs, proposed)
-  const movedKeys = growthWarning({
-    topic: state.name,
-    from: state.partitions,
-    to: partitions ?? state.partitions,
-    policy: state.configs['cleanup.policy'] ?? null,
-    newPolicy: proposed['cleanup.policy'],
-  })
+  const movedKeys = movedKeysWarning(difference)
   if (movedKeys !== null) risks.push(movedKeys)
   if (!edits.some(mayKeepLess)) return risks
   try {
@@ -104,6 +93,15 @@ export async function risksOf(client: Client, difference: TopicDifference): Prom
       unknown(code === 'UNSUPPORTED_VERSION' ? 'this cluster has no retention preview' : message),
     ]
   }
+}
+
+export function movedKeysWarning(difference: TopicDifference): string | null {
+  const { state, configs, partitions } = difference
+  if (state === null || partitions === null) return null
+  const policy = state.configs['cleanup.policy'] ?? null
+  const change = configs.find(({ name }) => name === 'cleanup.policy')
+  const newPolicy = change && (change.to ?? defaultAfter(difference, change.name))
+  return growthWarning({ topic: state.name, from: state.partitions, to: partitions, policy, newPolicy })
 }
 
 const unknown = (why: string): string => `it is unknown which records this would delete: ${why}`
@@ -188,7 +186,9 @@ function deletesMore(after: RetentionForecast | undefined, before: RetentionFore
 function expiredRecords({ present, proposed, partitions }: RetentionPreview): string[] {
   const ageMs = partitions.reduce((most, { outlook }) => Math.max(most, outlook?.oldestAgeMs ?? 0), 0)
   if (!shortensRetention(present, proposed) || ageMs <= Number(proposed['retention.ms'])) return []
-  return [`records that are up to ${duration(ageMs)} old exceed the new retention, and go with their segment`]
+  return [
+    `records that are up to ${formatDuration(ageMs)} old exceed the new retention, and go with their segment`,
+  ]
 }
 
 /** The preview takes a snapshot's age from the time that its saver has stated, so it may be older than it seems. */

@@ -10,20 +10,20 @@ import {
   type PartitionRetention,
   type Snapshot,
   type SnapshotSeries,
-} from '../../../../client/client.ts'
-import { forecastOf, ownConfigsOf, type RetentionForecast } from '../../../../client/internal.ts'
+} from '../../../client/client.ts'
+import { forecastOf, ownConfigsOf, type RetentionForecast } from '../../../client/internal.ts'
 import {
   hasSnapshotPolicy,
   ineffectiveLimits,
   isLimitedSnapshotPolicy,
   refusalOfLimits,
   retentionLimits,
-} from '../../../base/cleanup-policy.ts'
-import { type AgedSnapshot, logStartOfSeries } from '../../../broker/snapshots/snapshot-log-start.ts'
-import { listItems } from '../../../config/values.ts'
-import { soonMs } from '../../../protocol/apis/describe-retention.ts'
-import { defaultName } from '../../../protocol/snapshot-series.ts'
-import type { LogHolder } from '../operations/retention-holds.ts'
+} from '../../base/cleanup-policy.ts'
+import { type AgedSnapshot, logStartOfSeries } from '../../broker/snapshots/snapshot-log-start.ts'
+import { listItems } from '../../config/values.ts'
+import { soonMs } from '../../protocol/apis/describe-retention.ts'
+import { defaultName } from '../../protocol/snapshot-series.ts'
+import type { LogHolder } from './holds.ts'
 
 export type TopicConfigs = Readonly<Record<string, string>>
 

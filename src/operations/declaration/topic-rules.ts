@@ -1,5 +1,5 @@
 /** The rules for declared topics that `lograft dev`, the test kit and `lograft apply` have in common. */
-import { messageOf, Refused } from '../../../base/errors.ts'
+import { messageOf, Refused } from '../../base/errors.ts'
 import type { DeclaredTopic } from './declaration.ts'
 import { DeclarationError } from './declaration-error.ts'
 

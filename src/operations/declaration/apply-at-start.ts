@@ -1,0 +1,51 @@
+/**
+ * Applies a declaration file inside a broker that has just started, for the test kit and `lograft dev`. It makes the
+ * same plan as `lograft apply`, but needs neither a port nor credentials.
+ */
+import { brokerPrincipal } from '../../base/request-origin.ts'
+import type { Gateway } from '../../services/gateway/gateway.ts'
+import { GatewayClient } from '../../services/gateway/gateway-client.ts'
+import { OperationFailed } from '../errors.ts'
+import { applySchemas, type LocalRegistry } from './apply-schemas.ts'
+import type { ClusterDeclaration } from './declaration.ts'
+import { executePlan } from './execute-plan.ts'
+import { planDeclaration } from './plan.ts'
+
+/**
+ * @param services those of a broker in a cluster in which all brokers have registered
+ * @param isFirstStart whether the brokers have started without data
+ * @throws DeclarationError
+ */
+export async function applyAtStart(
+  services: LocalRegistry & { readonly gateway: Gateway },
+  declaration: ClusterDeclaration,
+  { isFirstStart, nowMs }: { readonly isFirstStart: boolean; readonly nowMs: number },
+): Promise<void> {
+  const registered = await applySchemas(services, declaration, nowMs)
+  const client = new GatewayClient(services.gateway, {
+    origin: {
+      listener: 'TESTKIT',
+      principal: brokerPrincipal(services.gateway.nodeId),
+      address: '127.0.0.1',
+    },
+    clientId: 'lograft-declaration',
+    event: 'registry.client',
+    onEvent: () => {},
+  })
+  const target = { client, registry: null, registered }
+  const created: string[] = []
+  try {
+    const start = isFirstStart ? 'first' : 'later'
+    const plan = await planDeclaration(target, declaration, { prunes: false, needsRights: true, start })
+    const [mistake] = [...plan.rejections, ...plan.conflicts]
+    if (mistake !== undefined) throw mistake
+    await executePlan(target, plan, (topic) => created.push(topic))
+  } catch (error) {
+    // Only new topics are seeded, so one that stayed in `dataDir` would lack its records for good.
+    // The deletion may be disabled, and its failure must not hide the mistake in the file.
+    if (created.length > 0) await Promise.allSettled([client.admin().deleteTopics(created)])
+    throw error instanceof OperationFailed ? (error.cause ?? error) : error
+  } finally {
+    await client.close({ timeoutMs: 0 })
+  }
+}
