@@ -10,13 +10,14 @@ import { listItems } from '../../config/values.ts'
 import { keepPendingConfig, queueConfig } from '../../protocol/queues.ts'
 import { snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 import { growthWarning } from '../add-partitions.ts'
-import { shortensRetention, snapshotsOf, type TopicConfigs, undoMsOf } from '../retention/preview.ts'
 import {
-  forecastsOf,
-  previewWarnings,
-  queueLimitWarnings,
   type RetentionPreview,
-} from '../retention/warnings.ts'
+  shortensRetention,
+  snapshotsOf,
+  type TopicConfigs,
+  undoMsOf,
+} from '../retention/preview.ts'
+import { forecastsOf, previewWarnings, queueLimitWarnings } from '../retention/warnings.ts'
 import {
   canonicalValue,
   defaultAfter,

@@ -1,9 +1,10 @@
 /**
  * Predicts which records a topic will lose under given configs. Records are deleted when their retention ends, or when
- * a snapshot of the application's state replaces them. The HTTP API and the command line share this code.
+ * a snapshot of the application's state replaces them.
  */
 
 import {
+  type Admin,
   type Client,
   type ConfigEntry,
   KafkaError,
@@ -29,18 +30,57 @@ export type TopicConfigs = Readonly<Record<string, string>>
 
 const snapshotsTimeoutMs = 10_000
 
-export interface AssumedConfigs {
+/** What retention does with a topic's partitions under the proposed configs. */
+export interface RetentionPreview {
+  readonly topic: string
   readonly present: TopicConfigs
   /** It lacks a limit that the topic would inherit anew, because the description does not tell the brokers' default. */
   readonly proposed: TopicConfigs
-  /** The proposed limits that have no effect. */
-  readonly warnings: readonly string[]
-  /** Why the client would refuse the change. */
-  readonly refusal: string | null
+  readonly partitions: readonly PartitionRetention[]
+  readonly snapshots: readonly ListedSeries[]
 }
 
-/** Returns the configs of a topic before and after the `assumed` changes. */
-export function assumeConfigs(entries: readonly ConfigEntry[], assumed: TopicConfigs): AssumedConfigs {
+export interface ExplainedRetention extends RetentionPreview {
+  /** The proposed limits that have no effect. */
+  readonly ineffective: readonly string[]
+  /** Why the client or the brokers would refuse the change. */
+  readonly refusal: string | null
+  /** Why `snapshots` is empty. Listing them needs more rights, and leaders of their own. */
+  readonly snapshotsError: KafkaError | null
+}
+
+/**
+ * @param partitions as their leaders describe them with the `assumed` configs
+ * @param snapshotReader gives the client that lists the snapshots, or null if they are of no interest
+ * @throws KafkaError
+ */
+export async function explainRetention(
+  admin: Admin,
+  { topic, partitions }: Pick<RetentionPreview, 'topic' | 'partitions'>,
+  assumed: TopicConfigs,
+  snapshotReader: (proposed: TopicConfigs) => Client | null,
+): Promise<ExplainedRetention> {
+  const configs = assumeConfigs(await admin.describeConfigs({ type: 'topic', name: topic }), assumed)
+  const explained = {
+    ...configs,
+    topic,
+    partitions,
+    refusal: settingsRefusalOf(partitions) ?? configs.refusal,
+  }
+  const reader = snapshotReader(configs.proposed)
+  try {
+    return {
+      ...explained,
+      snapshots: reader ? await snapshotsOf(reader, topic, partitions) : [],
+      snapshotsError: null,
+    }
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error
+    return { ...explained, snapshots: [], snapshotsError: error }
+  }
+}
+
+function assumeConfigs(entries: readonly ConfigEntry[], assumed: TopicConfigs) {
   const present: TopicConfigs = Object.fromEntries(entries.map(({ name, value }) => [name, value ?? '']))
   const own = { ...ownConfigsOf(entries), ...assumed }
   const proposed = new Map(Object.entries({ ...present, ...assumed }))
@@ -49,8 +89,8 @@ export function assumeConfigs(entries: readonly ConfigEntry[], assumed: TopicCon
     else if (isLimitedSnapshotPolicy(present['cleanup.policy'])) proposed.delete(name)
   }
   const refusal = refusalOfLimits(ownConfigsOf(entries), own)
-  const warnings = ineffectiveLimits(own).filter((warning) => warning !== refusal)
-  return { present, proposed: Object.fromEntries(proposed), warnings, refusal }
+  const ineffective = ineffectiveLimits(own).filter((warning) => warning !== refusal)
+  return { present, proposed: Object.fromEntries(proposed), ineffective, refusal }
 }
 
 export const pinnedGroups = (configs: TopicConfigs): string[] =>
@@ -179,16 +219,15 @@ export function describeSnapshots(
 }
 
 /**
- * Returns which records of a partition these configs would delete, by retention or because a snapshot replaces them.
- * @param snapshots the series of this partition
+ * Returns which records of a partition the proposed configs would delete, by retention or because a snapshot replaces them.
  * @param pins the committed offsets of the groups whose unread records must be kept; -1 for a group without an offset
  */
 export function previewOf(
+  { proposed: configs, snapshots: all }: RetentionPreview,
   retention: PartitionRetention,
-  configs: TopicConfigs,
-  snapshots: readonly ListedSeries[],
   pins: readonly number[],
 ): RetentionForecast {
+  const snapshots = all.filter(({ partition }) => partition === retention.partition)
   // Turning tiering off deletes the records that are only in the object store.
   const isTiered = configs['remote.storage.enable']?.toLowerCase() === 'true'
   const byTiering = isTiered ? 0 : (retention.tiers?.localStart ?? 0)

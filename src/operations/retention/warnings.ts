@@ -1,9 +1,7 @@
-/**
- * The warnings of `topic retention --set`: which records are deleted when, and which groups have not processed them.
- */
+/** Warns of a change of retention: which records are deleted when, and which groups have not processed them. */
 
-import type { Client, GroupListing, PartitionRetention } from '../../../client/client.ts'
-import type { RetentionForecast } from '../../../client/internal.ts'
+import type { Client, GroupListing } from '../../../client/client.ts'
+import { mapConcurrently, type RetentionForecast } from '../../../client/internal.ts'
 import {
   hasSnapshotPolicy,
   isLimit,
@@ -19,27 +17,27 @@ import { queueConfig } from '../../protocol/queues.ts'
 import { describeHold } from './holds.ts'
 import {
   delayedJobsOf,
-  type ListedSeries,
+  type ExplainedRetention,
   pinnedGroups,
   previewOf,
+  type RetentionPreview,
   settingsRefusalOf,
   shortensRetention,
   type TopicConfigs,
   uncoveredBelow,
 } from './preview.ts'
 
-export interface RetentionPreview {
-  readonly topic: string
-  readonly present: TopicConfigs
-  readonly proposed: TopicConfigs
-  readonly partitions: readonly PartitionRetention[]
-  readonly snapshots: readonly ListedSeries[]
-}
-
 /** What the proposed retention settings would delete from each partition, keyed by partition index. */
 type Forecasts = ReadonlyMap<number, RetentionForecast>
 
-const concurrentGroups = 16
+/** All warnings about a change, of which a failure to forecast it is one. */
+export async function changeWarnings(client: Client, explained: ExplainedRetention): Promise<string[]> {
+  if (explained.refusal !== null) return [`this change would be refused: ${explained.refusal}`]
+  const warnings = await previewWarnings(client, explained).catch(unknownLosses)
+  return [...warnings, ...queueLimitWarnings(explained)]
+}
+
+const unknownLosses = (error: unknown) => [`it is unknown who would lose records: ${messageOf(error)}`]
 
 /**
  * Returns warnings about a proposed retention change: which records would be deleted, and which groups have not read
@@ -50,9 +48,7 @@ export async function previewWarnings(client: Client, preview: RetentionPreview)
   const refusal = settingsRefusalOf(preview.partitions)
   if (refusal !== null) return [`this change would be refused: ${refusal}`]
   const forecasts = await forecastsOf(client, preview)
-  const losses = await groupWarnings(client, preview, forecasts).catch((error: unknown) => [
-    `it is unknown who would lose records: ${messageOf(error)}`,
-  ])
+  const losses = await groupWarnings(client, preview, forecasts).catch(unknownLosses)
   return [
     ...deletionWarnings(preview, [...forecasts.values()]),
     ...stateWarnings(preview, forecasts),
@@ -70,7 +66,7 @@ export async function forecastsOf(client: Client, preview: RetentionPreview): Pr
       const pins = commits.map(
         (offsets) => offsets.find((one) => one.topic === topic && isOwn(one))?.offset ?? -1,
       )
-      return [retention.partition, previewOf(retention, proposed, snapshots.filter(isOwn), pins)]
+      return [retention.partition, previewOf(preview, retention, pins)]
     }),
   )
 }
@@ -160,19 +156,12 @@ async function groupWarnings(
   const isShorter = shortensRetention(preview.present, preview.proposed)
   if (records === 0 && !isShorter) return []
   const groups = (await client.admin().listGroups()).filter(({ type }) => records > 0 || type === 'share')
-  const warnings: string[] = []
-  const queue = groups.values()
-  const work = async (): Promise<void> => {
-    for (const group of queue) {
-      try {
-        warnings.push(...(await lossesOf(client, group, preview.topic, forecasts, isShorter)))
-      } catch (error) {
-        warnings.push(`it is unknown what group ${group.groupId} would lose: ${messageOf(error)}`)
-      }
-    }
-  }
-  await Promise.all(Array.from({ length: concurrentGroups }, work))
-  return warnings.sort()
+  const losses = await mapConcurrently(groups, (group) =>
+    lossesOf(client, group, preview.topic, forecasts, isShorter).catch((error: unknown) => [
+      `it is unknown what group ${group.groupId} would lose: ${messageOf(error)}`,
+    ]),
+  )
+  return losses.flat().sort()
 }
 
 async function lossesOf(

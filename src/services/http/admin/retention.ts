@@ -1,20 +1,18 @@
 /** What removes each segment of a topic, when, and what holds it back; and what a changed policy would delete. */
 import type { FastifyInstance } from 'fastify'
-import { type Client, KafkaError, type PartitionRetention } from '../../../../client/client.ts'
+import type { Client, PartitionRetention } from '../../../../client/client.ts'
 import type { GroupPosition, GroupReport } from '../../../broker/status.ts'
 import { plainValue } from '../../../config/plain-values.ts'
 import { topicConfigOf } from '../../../config/topic-settings.ts'
 import { lagOf, startOffsetOf } from '../../../machines/share-state/state.ts'
 import {
-  assumeConfigs,
   delayedJobsOf,
   describeSnapshots,
+  explainRetention,
   type ListedSeries,
   pinnedGroups,
   previewOf,
-  settingsRefusalOf,
   shortensRetention,
-  snapshotsOf,
   type TopicConfigs,
 } from '../../../operations/retention/preview.ts'
 import { onGroup } from '../../../protocol/acl.ts'
@@ -38,26 +36,29 @@ export function retentionRoutes(
   const access = needsTopic('DescribeConfigs')
 
   serve(app, retentionApi['GET /api/topics/:topic/retention'], access, async (request) => {
-    const { topic, described, configs } = await describeRetention(request)
+    const { partitions, proposed, snapshots, snapshotsError } = (await explain(request, brokerClient))
+      .explained
     // The segments are of use without the snapshots, whose partitions may have no leader.
-    const snapshots = await snapshotsOf(brokerClient, topic.name, described).catch((error: unknown) => {
-      if (error instanceof KafkaError) return null
-      throw error
-    })
-    return described.map((retention) =>
-      snapshots === null ? withTimestamps(retention) : withSnapshots(retention, snapshots, configs),
+    return partitions.map((one) =>
+      snapshotsError ? withTimestamps(one) : withSnapshots(one, snapshots, proposed),
     )
   })
 
   serve(app, retentionApi['GET /api/topics/:topic/timeline'], access, async (request) => {
-    const { topic, present, configs, warnings, refusal, partitions, described } =
-      await describeRetention(request)
+    const { topic, asked, explained } = await explain(request, brokerClient)
+    const {
+      present,
+      proposed: configs,
+      partitions,
+      snapshots,
+      snapshotsError,
+      ineffective,
+      refusal,
+    } = explained
+    if (snapshotsError) throw snapshotsError
     const timeMs = Math.round(clock.now())
-    const [snapshots, groups] = await Promise.all([
-      snapshotsOf(brokerClient, topic.name, described),
-      reports.groups([topic.topicId]),
-    ])
-    const available = described.map(({ partition }) => partition)
+    const groups = await reports.groups([topic.topicId])
+    const available = new Set(partitions.map(({ partition }) => partition))
     const visible = describable(groups.items, callerOf(request))
     const queues = shortensRetention(present, configs) ? visible.filter(({ type }) => type === 'share') : []
     const delayedJobs = []
@@ -65,15 +66,14 @@ export function retentionRoutes(
       delayedJobs.push({ groupId, jobs: await delayedJobsOf(brokerClient, groupId, topic.name) })
     return {
       timeMs,
-      refusal: settingsRefusalOf(described) ?? refusal,
-      ...(warnings.length > 0 && { warnings: [...warnings] }),
+      refusal,
+      ...(ineffective.length > 0 && { warnings: [...ineffective] }),
       delayedJobs: delayedJobs.filter(({ jobs }) => jobs > 0),
-      partitions: described.map((retention) => {
-        const own = snapshots.filter(({ partition }) => partition === retention.partition)
+      partitions: partitions.map((retention) => {
         const pins = pinsOf(configs, groups.items, retention.partition)
-        const { now, soon, held } = previewOf(retention, configs, own, pins)
+        const { now, soon, held } = previewOf(explained, retention, pins)
         return {
-          ...withSnapshots(retention, own, configs),
+          ...withSnapshots(retention, snapshots, configs),
           groups: visible.flatMap((group) => {
             const position = positionOf(group, retention.partition)
             if (position === undefined) return []
@@ -92,26 +92,28 @@ export function retentionRoutes(
           deletionHeld: held,
         }
       }),
-      unavailablePartitions: partitions
-        .map(({ partition }) => partition)
-        .filter((one) => !available.includes(one)),
+      unavailablePartitions: asked.flatMap(({ partition }) => (available.has(partition) ? [] : partition)),
     }
   })
 }
 
-async function describeRetention(request: RetentionRequest) {
+async function explain(request: RetentionRequest, brokerClient: Client) {
   const { params, query } = request
   const assumed = assumedConfigs(query.set ?? [])
   // Check the permission for each pinned group, because the records that it retains reveal its offset.
   for (const groupId of pinnedGroups(assumed)) callerOf(request).require(onGroup('Describe', groupId))
   const topic = await topicMetadataOf(readerOf(request), params.topic)
-  const partitions = partitionsWithLeaders(topic, query.partition)
-  const described = await fromLeaders(callerOf(request).client, partitions, (admin, led) =>
+  const asked = partitionsWithLeaders(topic, query.partition)
+  const partitions = await fromLeaders(callerOf(request).client, asked, (admin, led) =>
     admin.describeRetention(led, { settings: assumed }),
   )
-  const entries = await readerOf(request).describeConfigs({ type: 'topic', name: topic.name })
-  const { present, proposed, warnings, refusal } = assumeConfigs(entries, assumed)
-  return { topic, present, configs: proposed, warnings, refusal, partitions, described }
+  const explained = await explainRetention(
+    readerOf(request),
+    { topic: topic.name, partitions },
+    assumed,
+    () => brokerClient,
+  )
+  return { topic, asked, explained }
 }
 
 function assumedConfigs(set: readonly string[]): TopicConfigs {

@@ -1,8 +1,7 @@
 /** `lograft topic retention TOPIC`: what removes each segment, when, and what holds it back. */
 
-import type { Client, PartitionRetention, SegmentRetention } from '../../../../client/client.ts'
+import type { PartitionRetention, SegmentRetention } from '../../../../client/client.ts'
 import { hasSnapshotPolicy } from '../../../base/cleanup-policy.ts'
-import { messageOf } from '../../../base/errors.ts'
 import {
   describeHold,
   describeHolder,
@@ -10,15 +9,13 @@ import {
   type LogHolder,
 } from '../../../operations/retention/holds.ts'
 import {
-  assumeConfigs,
   describeSnapshots,
-  type ListedSeries,
+  explainRetention,
   type RetentionWithSnapshots,
-  snapshotsOf,
   type TopicConfigs,
   undoMsOf,
 } from '../../../operations/retention/preview.ts'
-import { previewWarnings, queueLimitWarnings } from '../../../operations/retention/warnings.ts'
+import { changeWarnings } from '../../../operations/retention/warnings.ts'
 import { describeHolders } from '../../../protocol/compaction-holders.ts'
 import { seriesLabel } from '../../../protocol/snapshot-series.ts'
 import { byteSize, count, duration, named } from '../format.ts'
@@ -44,41 +41,24 @@ export function runTopicRetention(name: string, flags: RetentionFlags): Promise<
     const partitions = (topic?.partitions ?? []).map(({ index }) => ({ topic: name, partition: index }))
     const assumed = flags.set ?? {}
     const described = await admin.describeRetention(partitions, { settings: assumed })
-    const entries = await admin.describeConfigs({ type: 'topic', name })
-    const { present, proposed, warnings: ineffective, refusal } = assumeConfigs(entries, assumed)
-    const snapshots = hasSnapshotPolicy(proposed['cleanup.policy'])
-      ? await readableSnapshots(client, name, described)
-      : []
-    const found =
-      snapshots === null ? described : described.map((one) => describeSnapshots(one, snapshots, proposed))
+    const explained = await explainRetention(
+      admin,
+      { topic: name, partitions: described },
+      assumed,
+      (configs) => (hasSnapshotPolicy(configs['cleanup.policy']) ? client : null),
+    )
+    const { proposed, snapshots, snapshotsError } = explained
+    if (snapshotsError) printWarning(`the snapshots of ${name} are unknown: ${snapshotsError.message}`)
+    const found = snapshotsError
+      ? described
+      : described.map((one) => describeSnapshots(one, snapshots, proposed))
     if (flags.json === true) for (const partition of found) await printJson(partition)
     else await printRetention(name, found, proposed, Object.keys(assumed))
-    for (const warning of ineffective) printWarning(warning)
-    for (const series of snapshots ?? []) warnOfGap(series)
-    if (flags.set === undefined) return
-    if (refusal !== null) return printWarning(`this change would be refused: ${refusal}`)
-    const preview = { topic: name, present, proposed, partitions: described, snapshots: snapshots ?? [] }
-    // A failure here is only a warning, because reading group offsets needs more permissions
-    // than the rest of the command.
-    const warnings = await previewWarnings(client, preview).catch((error: unknown) => [
-      `it is unknown who would lose records: ${messageOf(error)}`,
-    ])
-    for (const warning of [...warnings, ...queueLimitWarnings(preview)]) printWarning(warning)
+    for (const warning of explained.ineffective) printWarning(warning)
+    for (const series of snapshots) warnOfGap(series)
+    if (flags.set !== undefined)
+      for (const warning of await changeWarnings(client, explained)) printWarning(warning)
   })
-}
-
-/** Returns null if they cannot be listed, which needs more rights than the rest of the command. */
-async function readableSnapshots(
-  client: Client,
-  topic: string,
-  partitions: readonly PartitionRetention[],
-): Promise<ListedSeries[] | null> {
-  try {
-    return await snapshotsOf(client, topic, partitions)
-  } catch (error) {
-    printWarning(`the snapshots of ${topic} are unknown: ${messageOf(error)}`)
-    return null
-  }
 }
 
 async function printRetention(
