@@ -14,237 +14,36 @@ const root = resolve(dirname(fileURLToPath(import.meta.url)), '../..')
 /** These directories of src only group others. */
 const groups = ['security', 'services', 'tools', 'testkit']
 
-/** A directory imports from itself and from these. */
-const mayImport: { readonly [directory: string]: readonly string[] } = {
-  'src/base': [],
-  'src/io': ['src/base'],
-  'src/config': ['src/base'],
-  // Keystores, handshakes and principals of TLS, for all ports and for the command line.
-  'src/security/tls': ['src/base', 'src/io', 'src/config'],
-  'src/protocol': ['src/base'],
-  'src/records': ['src/base', 'src/io/serve-thread.ts'],
-  'src/raft': ['src/base'],
-  'src/planner': ['src/base'],
-  // Avro, Protobuf and JSON Schema, for the registry and the client's serdes.
-  'src/formats': ['src/base'],
-  'src/log': ['src/base', 'src/io', 'src/config', 'src/records', 'src/raft/epochs.ts'],
-  // The second tier of a log: object stores, the format of objects, upload and read.
-  'src/remote': ['src/base', 'src/io', 'src/config', 'src/protocol', 'src/records', 'src/log', 'src/replica'],
-  'src/machines': ['src/base', 'src/config', 'src/protocol', 'src/records/varints.ts'],
-  // The broker's side of SASL, and the verification of passwords and tokens for HTTP.
-  'src/security/authentication': ['src/base', 'src/io', 'src/config', 'src/protocol', 'src/machines'],
-  'src/replica': ['src/base', 'src/io', 'src/records', 'src/raft', 'src/log'],
-  // Runs a machine on the replica that leads.
-  'src/executor': [
-    'src/base',
-    'src/config',
-    'src/io',
-    'src/records',
-    'src/log',
-    'src/machines',
-    'src/replica',
-  ],
-  // What replicas say to each other, as bytes between brokers.
-  'src/peers': [
-    'src/base',
-    'src/io',
-    'src/config',
-    'src/protocol',
-    'src/records',
-    'src/raft',
-    'src/log',
-    'src/replica',
-  ],
-  'src/broker': [
-    'src/planner',
-    'src/security/tls',
-    'src/base',
-    'src/io',
-    'src/config',
-    'src/protocol',
-    'src/records',
-    'src/raft',
-    'src/log',
-    'src/machines',
-    'src/replica',
-    'src/peers',
-    'src/executor',
-    'src/remote',
-  ],
-  // Changes the data directories of stopped brokers.
-  'src/tools/recovery': [
-    'src/base',
-    'src/io',
-    'src/config',
-    'src/protocol',
-    'src/records',
-    'src/raft',
-    'src/log',
-    'src/machines',
-    'src/replica',
-    'src/executor',
-    'src/broker',
-  ],
-  // Reads a cluster as a client, and writes the data directory of a stopped broker.
-  'src/tools/backup': [
-    'src/base',
-    'src/io',
-    'src/config',
-    'src/protocol',
-    'src/records',
-    'src/log',
-    'src/machines',
-    'src/replica',
-    'src/remote',
-    'src/broker',
-    'src/tools/recovery',
-    'client',
-  ],
-  // The migration tool copies a cluster, as a client of the source and of the target.
-  'src/tools/migrate': [
-    'src/base',
-    'src/io',
-    'src/config',
-    'src/protocol',
-    'src/records',
-    'src/services/registry/setting-values.ts',
-    'src/services/registry/subject-names.ts',
-    'client',
-  ],
-  // Runs the brokers of one host as child processes.
-  'src/tools/supervisor': ['src/base', 'src/io', 'src/broker', 'src/main.ts'],
-  // Handlers speak the protocol and ask the broker; settings they only show and check.
-  'src/handlers': [
-    'src/base',
-    'src/io',
-    'src/config',
-    'src/protocol',
-    'src/records',
-    'src/machines',
-    'src/broker',
-  ],
-  'src/server': [
-    'src/security/authentication',
-    'src/security/tls',
-    'src/base',
-    'src/io',
-    'src/config',
-    'src/protocol',
-    'src/machines',
-    'src/broker',
-    'src/handlers',
-  ],
-  // Connects a client to the handlers of any broker; main.ts gives it the server and the peer network.
-  'src/services/gateway': ['src/base', 'src/io', 'src/protocol', 'src/records', 'client'],
-  // What the command line, the HTTP API and the test kit do to a cluster, with its checks and warnings.
-  'src/operations': ['src/base', 'src/config', 'src/protocol', 'client'],
-  // The HTTP API is an ordinary user of the client. Of the broker and the server it sees `readOnlyViews` only.
-  'src/services/http': [
-    'src/operations',
-    'src/security/tls',
-    'src/security/authentication',
-    'src/base',
-    'src/config',
-    'src/io',
-    'src/broker',
-    'src/server',
-    'src/records',
-    'src/services/gateway',
-    'src/services/notation',
-    'src/services/registry',
-    'src/protocol',
-    'src/machines',
-    'client',
-    'src/remote/remote-metrics.ts',
-  ],
-  'src/services/registry': [
-    'src/base',
-    'src/formats',
-    'src/protocol',
-    'src/io',
-    'src/services/gateway',
-    'client',
-  ],
-  // Records in JSON, for HTTP, the command line and the test kit.
-  'src/services/notation': ['src/base', 'src/services/registry', 'client'],
-  // The browser application uses only the HTTP API, the parsers of units and times, and the rules of cleanup policies.
-  // Its types come from the declared operations.
-  'src/services/console': [
-    'src/services/http/operations',
-    'src/base/cleanup-policy.ts',
-    'src/base/units.ts',
-    'src/base/times.ts',
-    'src/base/json-comments.ts',
-  ],
-  'src/testkit/world': ['src/base', 'src/io'],
-  // The command line is an ordinary user of the client; `start` and `run` start brokers, `log` reads segments offline.
-  // `acl check` runs the broker's pure authorizer;
-  // `produce` and `consume` use the registry's value codecs.
-  'src/tools/cli': [
-    'src/operations',
-    'src/tools/supervisor',
-    'src/broker/readiness/readiness.ts',
-    'src/broker/storage/host-directory.ts',
-    'src/broker/storage/identity.ts',
-    // The names of kept copies, and the markers in them.
-    'src/broker/storage/kept-copies.ts',
-    'src/broker/partitions/internal-topics.ts',
-    'src/broker/partitions/partition-table.ts',
-    'src/records/end-transaction-marker.ts',
-    'src/records/batch.ts',
-    'src/records/scan.ts',
-    'src/planner',
-    'src/broker/health',
-    'src/protocol',
-    'src/security/tls',
-    'src/base',
-    'src/machines',
-    'src/config',
-    'src/log',
-    'src/io',
-    'src/main.ts',
-    'src/testkit/embedded',
-    'src/tools/recovery',
-    'src/tools/backup',
-    'src/tools/migrate',
-    'src/services/notation',
-    'src/services/registry',
-    // The rules that the command line shares with the console.
-    'src/services/http/admin/full-brokers.ts',
-    'src/services/http/admin/retention-preview.ts',
-    'src/services/http/admin/space-advice.ts',
-    'src/services/http/admin/space-needs.ts',
-    'src/services/http/admin/vitals-fields.ts',
-    'src/services/http/operations/emptying-obstacle.ts',
-    'src/services/http/operations/retention-holds.ts',
-    'src/services/http/records/field-filter.ts',
-    'src/services/http/records/record-fault.ts',
-    'src/services/http/records/worker/render.ts',
-    'client',
-  ],
-  'src/testkit/embedded': ['src', 'client'],
-  // The simulation decodes the clients' traffic to count the records that are produced and fetched.
-  'src/testkit/simulate': [
-    'src/base',
-    'src/io',
-    'src/protocol',
-    'src/records',
-    'src/testkit/world',
-    'src/testkit/embedded',
-    'client',
-  ],
-  'src/main.ts': ['src'],
-  // One notation drives both ends.
-  client: [
-    'src/base',
-    'src/io/address-race.ts',
-    'src/io/serve-thread.ts',
-    'src/io/worker-thread.ts',
-    'src/protocol',
-    'src/records',
-    'src/planner',
-    'src/formats',
-  ],
+/** From the bottom up. A directory imports only from itself and from earlier layers. */
+const layers: readonly (readonly string[])[] = [
+  ['src/base'],
+  ['src/io', 'src/config', 'src/protocol', 'src/raft', 'src/planner', 'src/formats'],
+  ['src/records', 'src/security/tls'],
+  ['src/log', 'src/machines'],
+  ['src/replica', 'src/security/authentication'],
+  ['src/executor', 'src/peers', 'src/remote'],
+  ['src/broker'],
+  ['src/handlers', 'src/tools/recovery'],
+  ['src/server'],
+  // The layers from here on reach a running broker's partitions as a client does.
+  ['client'],
+  ['src/services/gateway', 'src/tools/backup'],
+  ['src/services/registry'],
+  ['src/services/notation', 'src/tools/migrate'],
+  ['src/operations'],
+  ['src/services/http'],
+  ['src/main.ts', 'src/services/console'],
+  ['src/tools/supervisor', 'src/testkit/world'],
+  ['src/testkit/embedded'],
+  ['src/testkit/simulate', 'src/tools/cli'],
+]
+
+/** These are bundled into users' programs and pages, so they import only a part of the layers below them. */
+const bundled: { readonly [directory: string]: RegExp } = {
+  client:
+    /^src\/(base|protocol|records|planner|formats)\/|^src\/io\/(address-race|serve-thread|worker-thread)\.ts/,
+  'src/services/console':
+    /^src\/(base|services\/http\/operations)\/|^src\/operations\/(retention\/holds|trim\/obstacle)\.ts/,
 }
 
 /** No clock, no timer, no chance, no I/O, no promise: what these directories do depends on their arguments alone. */
@@ -358,29 +157,32 @@ function targetOf(source: Source, specifier: string): string | null {
   return posix.join(posix.dirname(source.path), specifier)
 }
 
-t.test('every directory is known here', async (t) => {
-  const unknown = [...new Set(sources.map((source) => source.directory))].filter(
-    (directory) => !(directory in mayImport),
-  )
-  t.strictSame(unknown, [])
+/** Every import from a different directory. */
+const crossings = sources.flatMap((source) =>
+  source.imports.flatMap((specifier) => {
+    const target = targetOf(source, specifier)
+    return target === null || directoryOf(target) === source.directory ? [] : { ...source, target }
+  }),
+)
+
+function crossingsWith(isWrong: (crossing: (typeof crossings)[number]) => boolean): string[] {
+  return crossings.filter(isWrong).map(({ path, target }) => `${path} imports ${target}`)
+}
+
+t.test('every directory is in one layer', async (t) => {
+  t.strictSame([...new Set(sources.map(({ directory }) => directory))].sort(), layers.flat().sort())
 })
 
-t.test('a directory imports only from itself and from the ranks below it', async (t) => {
-  const wrong: string[] = []
-  for (const source of sources) {
-    const allowed = mayImport[source.directory] ?? []
-    for (const specifier of source.imports) {
-      const target = targetOf(source, specifier)
-      if (target === null) continue
-      const directory = directoryOf(target)
-      const isAllowed =
-        directory === source.directory ||
-        allowed.includes(directory) ||
-        allowed.some((place) => target === place || target.startsWith(`${place}/`))
-      if (!isAllowed) wrong.push(`${source.path} imports ${target}`)
-    }
-  }
-  t.strictSame(wrong, [])
+t.test('a directory imports only from the layers below it', async (t) => {
+  const layerOf = (path: string) => layers.findIndex((layer) => layer.includes(directoryOf(path)))
+  t.strictSame(
+    crossingsWith(({ path, target }) => layerOf(target) >= layerOf(path)),
+    [],
+  )
+  t.strictSame(
+    crossingsWith(({ directory, target }) => bundled[directory]?.test(target) === false),
+    [],
+  )
 })
 
 t.test('src imports only the public entry points of the client, and its internal module', async (t) => {
@@ -391,15 +193,10 @@ t.test('src imports only the public entry points of the client, and its internal
     'client/json-schema/json-schema.ts',
     'client/internal.ts',
   ]
-  const wrong = sources
-    .filter(({ directory }) => directory !== 'client')
-    .flatMap((source) =>
-      source.imports
-        .map((specifier) => targetOf(source, specifier) ?? '')
-        .filter((target) => target.startsWith('client/') && !boundary.includes(target))
-        .map((target) => `${source.path} imports ${target}`),
-    )
-  t.strictSame(wrong, [])
+  t.strictSame(
+    crossingsWith(({ target }) => target.startsWith('client/') && !boundary.includes(target)),
+    [],
+  )
 })
 
 t.test("the client's internal module exports only what src uses", async (t) => {
@@ -538,6 +335,12 @@ t.test('pure directories import nothing of Node and await nothing', async (t) =>
     if (/\bawait\b|\basync\b|\bPromise\b/.test(source.code)) wrong.push(`${source.path} is asynchronous`)
   }
   t.strictSame(wrong, [])
+  // A thread's program has to receive its tasks.
+  const isImpure = (path: string) => !pure.includes(directoryOf(path)) && path !== 'src/io/serve-thread.ts'
+  t.strictSame(
+    crossingsWith(({ directory, target }) => pure.includes(directory) && isImpure(target)),
+    [],
+  )
 })
 
 t.test('the world comes in through src/io', async (t) => {
