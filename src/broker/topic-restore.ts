@@ -1,5 +1,5 @@
 /**
- * The broker's side of `lograft topic restore` (docs/internals/recovery.md). While a topic has the config
+ * The broker's side of `lograft topic restore` (docs/internals/client-and-tools.md#recovery-and-backups). While a topic has the config
  * `lograft.restore.source`, nothing but `restorePartition` changes its partitions.
  */
 import { Faulted, Refused } from '../base/errors.ts'

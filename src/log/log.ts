@@ -252,7 +252,7 @@ export interface LogMaintenance {
   cleanProducers(highWatermark: number): Promise<void>
 }
 
-/** Fills the holes of a log with the batches of its peers. @see docs/internals/repair.md */
+/** Fills the holes of a log with the batches of its peers. @see docs/internals/storage.md#damage */
 export interface Repair {
   /** Makes the next `patch` scan the segment in which a read has failed. Returns false if that damage is known. */
   suspect(damage: { readonly path: string; readonly position: number }): boolean

@@ -1,7 +1,7 @@
 /**
  * Validates a produced batch in two steps. `validateHeader` checks the header and the checksum on the event loop.
  * `validateRecords` may have to decompress the records, so the broker may run it on a worker thread.
- * @see docs/internals/requests.md
+ * @see docs/internals/architecture.md#validation-of-records
  * @source org.apache.kafka.common.requests.ProduceRequest#validateRecords,
  *   org.apache.kafka.storage.internals.log.UnifiedLog and LogValidator (Kafka 4)
  */

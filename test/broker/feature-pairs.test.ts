@@ -2,7 +2,7 @@
 // @release
 /**
  * Transactions write to topics with each cleanup policy while two cluster events overlap. Afterwards every replica
- * must serve the committed state. docs/internals/reliability.md lists the pairs.
+ * must serve the committed state.
  */
 import { text } from 'node:stream/consumers'
 import t, { type Test } from 'tap'

@@ -2,7 +2,7 @@
  * Carries out the decisions of policy.ts while this broker is the active controller. All that must outlast a failover
  * is in the metadata log: which brokers are draining, and which reassignments are the balancer's. The plan is only a
  * cache. It runs no timer while it is off and has no drain, growth or move to finish.
- * @see docs/internals/balancer.md
+ * @see docs/internals/replicas.md#the-balancer
  */
 
 import { Refused } from '../../base/errors.ts'

@@ -1,5 +1,5 @@
 /**
- * The time as the replicas of a partition agree on it (docs/internals/retention.md). This broker reads the clocks of its
+ * The time as the replicas of a partition agree on it (docs/internals/storage.md#retention). This broker reads the clocks of its
  * neighbors regularly, and continues each reading on its monotonic clock, so a jump of its own wall clock changes none.
  */
 import { Refused } from '../../base/errors.ts'

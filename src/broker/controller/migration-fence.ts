@@ -1,4 +1,4 @@
-/** Orders the writes of migrations with the promotions that end them (docs/internals/migrations.md). */
+/** Orders the writes of migrations with the promotions that end them (docs/internals/client-and-tools.md#migration). */
 
 import { Refused } from '../../base/errors.ts'
 import type { MigrationReport, Promotion } from '../../machines/cluster/commands.ts'

@@ -1,7 +1,7 @@
 /**
  * Decides how the voters of the metadata log follow the target, which is the list of the brokers that should be
  * controllers. A retired broker in the target is a vacancy. Pure; cluster-quorum.ts performs the steps.
- * @see docs/internals/cluster.md
+ * @see docs/internals/replicas.md#who-decides-what
  */
 import { type HostedBroker, sharingHost } from '../../base/hosts.ts'
 import { haveSameMembers } from '../../raft/membership.ts'

@@ -2,7 +2,7 @@
  * Decides below which offset a replica may remove tombstones and transaction markers: the lowest clean offset of
  * all replicas. Below it no replica has a record that a tombstone deletes or that a marker decides, so no copy can
  * come to have one either, whichever replicas it is made from.
- * @see docs/internals/retention.md
+ * @see docs/internals/storage.md#the-removal-offset
  */
 import type { HoldReason } from '../../protocol/compaction-holders.ts'
 import { haveSameMembers } from '../../raft/membership.ts'

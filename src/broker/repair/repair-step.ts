@@ -1,4 +1,4 @@
-/** Decides what a running replica does about damage that no patch has repaired. @see docs/internals/repair.md */
+/** Decides what a running replica does about damage that no patch has repaired. @see docs/internals/storage.md#damage */
 import type { patchPeerStates } from '../../protocol/peer/call-kinds.ts'
 
 /** The state of another replica, by its last response. */

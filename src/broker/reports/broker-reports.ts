@@ -1,4 +1,4 @@
-/** Serves this broker's reports to its peers, and gathers theirs (docs/internals/services.md). */
+/** Serves this broker's reports to its peers, and gathers theirs (docs/internals/client-and-tools.md#http). */
 
 import { Refused } from '../../base/errors.ts'
 import { releaseVersion } from '../../base/version.ts'

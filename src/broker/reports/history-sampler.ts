@@ -1,4 +1,4 @@
-/** Samples the load and the lag of the whole cluster, and keeps the last hour in memory (docs/internals/services.md). */
+/** Samples the load and the lag of the whole cluster, and keeps the last hour in memory (docs/internals/client-and-tools.md#http). */
 import { messageOf } from '../../base/errors.ts'
 import type { TaskScope } from '../../io/task-scope.ts'
 import { reportCalls } from '../../protocol/peer/report-calls.ts'

@@ -1,4 +1,4 @@
-/** Reads the history of the cluster from a broker that samples it (docs/internals/services.md). */
+/** Reads the history of the cluster from a broker that samples it (docs/internals/client-and-tools.md#http). */
 import { Refused } from '../../base/errors.ts'
 import type { PeerCall } from '../../protocol/peer/peer-call.ts'
 import { reportCalls } from '../../protocol/peer/report-calls.ts'

@@ -1,5 +1,5 @@
 /**
- * Snapshots of applications (docs/internals/snapshots.md). The leader of a partition that holds snapshots carries out
+ * Snapshots of applications (docs/internals/storage.md#snapshots). The leader of a partition that holds snapshots carries out
  * clients' requests here: it validates and publishes a new snapshot, discards a wrong one, and adds or retires a hold.
  */
 

@@ -1,4 +1,4 @@
-/** The setting `lograft.controllers`, the stored target for the voters of the metadata log (docs/internals/cluster.md). */
+/** The setting `lograft.controllers`, the stored target for the voters of the metadata log (docs/internals/replicas.md#who-decides-what). */
 import { Refused } from '../../base/errors.ts'
 import type { ClusterCommand } from './commands.ts'
 import type { ClusterState } from './state.ts'

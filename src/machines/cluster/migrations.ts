@@ -1,4 +1,4 @@
-/** Decides when a topic becomes a copy, and when it ceases to be one (docs/internals/migrations.md). */
+/** Decides when a topic becomes a copy, and when it ceases to be one (docs/internals/client-and-tools.md#migration). */
 
 import { copyStates, isLive, type TopicCopyState } from '../../protocol/migrations.ts'
 import type { ClusterChange } from './changes.ts'

@@ -1,6 +1,6 @@
 /**
  * Counts the jobs of share groups on their coordinator, for DescribeJobs and the metrics. The stored state covers the
- * offsets that a group has fetched, and the leaders count the rest (docs/internals/services.md).
+ * offsets that a group has fetched, and the leaders count the rest.
  */
 
 import { groupBy } from '../../../base/maps.ts'
