@@ -18,7 +18,6 @@ import { RegistryServer } from './schema-registry-server.ts'
 const run = promisify(execFile)
 const root = fileURLToPath(new URL('../../../', import.meta.url))
 const queues = readFileSync(join(root, 'docs/queues.md'), 'utf8')
-const deadLetters = readFileSync(join(root, 'docs/reference/dead-letters.md'), 'utf8')
 
 /** These examples need further packages. telemetry/example.test.ts and security/msk-iam.test.ts run them. */
 const testedElsewhere = ['trace.mjs', 'msk.mjs']
@@ -107,7 +106,7 @@ t.test('the job queue in docs/queues.md prints what the page says, and ends on S
   ended.child.kill('SIGTERM')
   t.same(lines((await ended).stdout), lines(expected))
   t.equal(
-    await runPage(t, queues + deadLetters, { lograft: lograftFor([bootstrap]) }, 30_000),
+    await runPage(t, queues, { lograft: lograftFor([bootstrap]) }, 30_000),
     3,
     'its dead letter is replayed',
   )

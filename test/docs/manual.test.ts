@@ -11,12 +11,8 @@ const pages = pathsBelow(new URL('docs', root))
   .map((name) => `docs/${name}`)
   .concat('docker/README.md')
 const isGenerated = (page: string): boolean => read(page).includes('<!-- written by `npm run docs`')
-/** Whether a page only redirects the reader. Such pages remain because released brokers print their paths. */
-const isPointer = (page: string): boolean => read(page).startsWith('This page has moved')
-const guides = pages.filter((page) => /^docs\/[^/]+$/.test(page) && !isPointer(page))
+const guides = pages.filter((page) => /^docs\/[^/]+$/.test(page))
 const readme = read('README.md').replace(/^\| contribute .*/m, '')
-/** Pages whose paths appear in the messages of released brokers, but no longer in the current source. */
-const releasedAddresses = ['docs/records.md', 'docs/security/listeners.md']
 
 t.test('no page for users links to docs/internals, which the package leaves out', async (t) => {
   const link = /\]\([^)]*internals\//
@@ -47,14 +43,12 @@ t.test('every page and section that the product prints exists', async (t) => {
     .flatMap((top) => pathsBelow(new URL(top, root)).map((name) => `${top}/${name}`))
     .filter((path) => /\.tsx?$/.test(path))
     .map(read)
-  const printed = [
-    ...[...source, ...releasedAddresses].join('\n').matchAll(/(?:"([^"\n]+)" in )?(docs\/[\w/-]+\.md)/g),
-  ]
+  const printed = [...source.join('\n').matchAll(/(?:"([^"\n]+)" in )?(docs\/[\w/-]+\.md)/g)]
   const missing = printed.filter(
     ([, heading, page = '']) =>
       !existsSync(new URL(page, root)) || (heading !== undefined && !read(page).includes(`# ${heading}\n`)),
   )
-  t.ok(printed.length > releasedAddresses.length)
+  t.ok(printed.length > 0)
   t.strictSame(
     missing.map(([address]) => address),
     [],
@@ -65,10 +59,7 @@ t.test('the index lists every page', async (t) => {
   const index = read('docs/README.md')
   t.strictSame(
     pages.filter(
-      (page) =>
-        page !== 'docs/README.md' &&
-        !isPointer(page) &&
-        !index.includes(`](${posix.relative('docs', page)})`),
+      (page) => page !== 'docs/README.md' && !index.includes(`](${posix.relative('docs', page)})`),
     ),
     [],
   )

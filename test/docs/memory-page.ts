@@ -53,7 +53,7 @@ ${table(memoryBudget.process, bufferShare)}
 
 ## State
 
-These are shares of the JavaScript heap, and their use is estimated. [Operations](operations.md#memory) has further rules.
+These are shares of the JavaScript heap, and their use is estimated. [Operations](../operations.md#memory-limits) has further rules.
 
 ${table(memoryBudget.heap, (_, share) => heapShare(share))}
 
@@ -82,7 +82,7 @@ The metadata of one group's offsets may fill half of its partition's part, which
 ## The sum
 
 The buffers add up to ${Math.round(bufferBytes / MiB)} MiB and the state to ${Math.round(stateBytes / MiB)} MiB. Groups and transactions that are in use may
-[exceed their shares by half](operations.md#abandoned-state). The rest is for requests in the heap (${Math.round(requestBytes / MiB)} MiB), Node, garbage, connections, replication and the HTTP port.
+[exceed their shares by half](../operations.md#memory-limits). The rest is for requests in the heap (${Math.round(requestBytes / MiB)} MiB), Node, garbage, connections, replication and the HTTP port.
 A container also counts the kernel's socket buffers, so allow for them with thousands of slow clients.
 
 ## Wide requests

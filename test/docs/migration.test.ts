@@ -12,8 +12,7 @@ t.setTimeout(4 * patienceMs)
 
 const read = (name: string) => readFileSync(new URL(`../../../docs/${name}`, import.meta.url), 'utf8')
 /** standby.test.ts runs the section on standbys. */
-const page =
-  read('migration.md').replace(/^## A standby.*?(?=^## )/ms, '') + read('reference/mirror-maker.md')
+const page = read('migration.md').replace(/^## A standby.*?(?=^## )/ms, '')
 
 /** The topics and groups that the page supposes. */
 const before = `

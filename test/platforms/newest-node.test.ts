@@ -1,5 +1,5 @@
 // @needs image linux
-/** The limits and flags of docs/reference/deployment.md that have their effect only on the newest Node. */
+/** The limits and flags of docs/deployment.md that have their effect only on the newest Node. */
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'

@@ -87,7 +87,7 @@ function differences(
 }
 
 /**
- * A repair may leave out aborted records (docs/reference/recovery.md). replica-views.ts reports a replica that lacks
+ * A repair may leave out aborted records (docs/recovery.md). replica-views.ts reports a replica that lacks
  * committed ones.
  */
 const lacksRecordsOf = (one: StoredBatch | undefined, other: StoredBatch | undefined): boolean =>
@@ -141,7 +141,7 @@ function mayDelete({ topics, tiering, fullMajority }: Plan, { topic }: TopicPart
   return (tiering ?? fullMajority) !== undefined || 'retention.ms' in configs || 'retention.bytes' in configs
 }
 
-/** On a full disk, some replicas may carry out a deletion whose outcome the client never learns (docs/reference/operations.md). */
+/** On a full disk, some replicas may carry out a deletion whose outcome the client never learns (docs/operations.md). */
 function earlyStartOf(key: string, { counts, operations }: Context['recorder']): number {
   if (!counts.has('disk.low')) return 0
   const offsets = operations.flatMap((one) =>

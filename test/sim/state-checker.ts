@@ -404,7 +404,7 @@ export class StateChecker {
     }
   }
 
-  /** Without a majority that has space, a deletion takes effect before its commit (docs/reference/operations.md). */
+  /** Without a majority that has space, a deletion takes effect before its commit (docs/operations.md). */
   #noteEarlyStart({ name, log, space }: QuorumMember, raft: Raft<LogEntries>): void {
     const isUncommitted = log
       .controlEntriesBetween(raft.highWatermark, log.endPosition)

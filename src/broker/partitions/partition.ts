@@ -629,7 +629,7 @@ export class Partition {
     const remedy =
       source === 'bytes'
         ? '. With two or more replicas it is restored automatically; if no other is intact, see "When no replica is ' +
-          'intact" in docs/reference/recovery.md. A single replica discards the corrupt ' +
+          'intact" in docs/recovery.md. A single replica discards the corrupt ' +
           'batches if you stop the broker and run `lograft log repair`, or create the empty file ' +
           `${acceptLossName(keyOf(topic.id, index))} in the data directory and restart it ` +
           '(see "Corrupt bytes" in docs/recovery.md)'

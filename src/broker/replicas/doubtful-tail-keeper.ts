@@ -41,7 +41,7 @@ export class DoubtfulTailKeeper implements TailKeeper {
       event: 'partition.tail.doubtful',
       message:
         `${tail.path}: the ${tail.bytes} bytes from offset ${offset} on are either a torn write or damaged records. ` +
-        `${outcome}. If the partition stays without a leader, see "A doubtful tail" in docs/reference/recovery.md`,
+        `${outcome}. If the partition stays without a leader, see "A doubtful tail" in docs/recovery.md`,
       file: tail.path,
       offset,
       bytes: tail.bytes,

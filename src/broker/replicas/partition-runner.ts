@@ -259,7 +259,7 @@ export class PartitionRunner {
   #reportMissingMajority(partition: Partition): void {
     const message =
       `${partition.name} needs ${this.#requiredReplicas(partition)} in-sync replicas, and rejects acks=all until it has them. ` +
-      'Its lost replicas are rebuilt without a throttle. If that does not finish, see "Writes during a repair" in docs/reference/recovery.md'
+      'Its lost replicas are rebuilt without a throttle. If that does not finish, see "Writes during a repair" in docs/recovery.md'
     this.#context.onEvent({
       level: 'warn',
       event: 'partition.majority.missing',

@@ -1,7 +1,7 @@
 /**
  * Waits until every partition has a leader after an accident. The run plays the operator only where a broker's copy is
  * known to be older than it was: it has the only replica, a move has left no other complete copy in place, or the move
- * predates feature level 4 ("Restored copies" in docs/reference/recovery.md, and docs/upgrades.md).
+ * predates feature level 4 ("Restored copies" in docs/recovery.md, and docs/upgrades.md).
  */
 import { brokerOf, memberOn } from '../../../src/base/member.ts'
 import { acceptLossName } from '../../../src/broker/storage/accepted-losses.ts'

@@ -1,6 +1,6 @@
 /**
  * Recognizes a hole that must stay although an intact copy exists, because a replica would have to guess that the copy is
- * right. "When a copy cannot be used" in docs/reference/recovery.md lists the cases.
+ * right. "Corrupt bytes" in docs/recovery.md describes the cases.
  */
 import { readCleanerOffset } from '../../../src/log/compaction/cleaner-offset.ts'
 import { isCompacted } from '../../../src/log/damage/patch.ts'

@@ -106,7 +106,7 @@ export class FullMajority {
     await sleep(this.#context, noticeMs)
   }
 
-  /** A partition whose replay does not fit stays offline until the operator frees space (docs/reference/operations.md). */
+  /** A partition whose replay does not fit stays offline until the operator frees space (docs/operations.md). */
   async #freeSpaceForReplay(machine: Machine): Promise<void> {
     const { plan, recorder } = this.#context
     const hasLargeReplay =

@@ -51,7 +51,7 @@ const waitMsMax = 40_000
 
 /**
  * Plays the operator in a run that otherwise needs none. A power loss can leave a replica in doubt, and its election then
- * waits for the replica that has lost files (docs/reference/recovery.md, "A doubtful tail").
+ * waits for the replica that has lost files (docs/recovery.md, "A doubtful tail").
  */
 export async function resolveDoubts(options: OnCallOptions): Promise<void> {
   const { cluster, injector, phases } = options

@@ -163,7 +163,7 @@ function formatBatch(summary: BatchSummary): string {
 const forecastTexts = {
   rebuilt: 'a start writes this file again, if the rest of the log is intact',
   doubtful:
-    'a start truncates bytes that may hold acknowledged records (see "A doubtful tail" in docs/reference/recovery.md)',
+    'a start truncates bytes that may hold acknowledged records (see "A doubtful tail" in docs/recovery.md)',
 }
 
 export async function runLogVerify(path: string, flags: { json?: boolean }): Promise<void> {
