@@ -46,7 +46,7 @@ import type { GroupMembership } from './group-offsets.ts'
 import type { Member } from './member.ts'
 import type { OffsetCommitter, UncommittedOffsets } from './offset-committer.ts'
 import type { PartitionReader } from './partition-reader.ts'
-import { type ItemSource, RecordDelivery } from './record-delivery.ts'
+import { type ItemSource, RecordDelivery, type StepIterator } from './record-delivery.ts'
 import type { RestoredStates } from './restored-state.ts'
 import { followPartitions } from './topic-watch.ts'
 
@@ -201,6 +201,11 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
    * record stays unprocessed unless it was committed, and the next loop gets it again.
    */
   [Symbol.asyncIterator](): AsyncIterator<ConsumerRecord> {
+    return this.recordIterator()
+  }
+
+  /** @internal */
+  recordIterator(): StepIterator<ConsumerRecord> {
     return this.#iterator({
       itemsPerTurn: Math.min(recordsPerTurn, this.#settings.batchRecordsMax),
       // Deliver all decoded records in this turn. Otherwise they outlive garbage collections, which costs a fast loop a
@@ -497,10 +502,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
     await this.#member?.leave(timeoutMs)
   }
 
-  #iterator<T extends Traceable>(
-    source: ItemSource<T>,
-    onEnd = () => this.loopEnded(),
-  ): AsyncIterableIterator<T> {
+  #iterator<T extends Traceable>(source: ItemSource<T>, onEnd = () => this.loopEnded()): StepIterator<T> {
     if (this.#mode === 'run') throw mixedModes()
     if (this.#runOption !== undefined)
       throw new InvalidArgument(`${this.#runOption} applies to run(handler), not to a loop or transform`)
@@ -521,23 +523,25 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
       }, onEnd)
       return next
     }
-    const items = tracedIterator<T>(this.#cluster.telemetry, this.#settings.groupId, {
-      next: () => {
-        if (this.#idle !== null) this.#loopResumed()
-        delivery.completeCurrent()
-        const returnsBefore = returns
-        if (slice.shouldYield()) {
-          delivery.limitTurn()
-          return slice.yieldToEventLoop().then(() => waitForNext(returnsBefore))
-        }
-        try {
-          const item = delivery.poll(source)
-          return item === null ? waitForNext(returnsBefore) : Promise.resolve({ value: item, done: false })
-        } catch (error) {
-          onEnd()
-          throw error
-        }
-      },
+    const step: StepIterator<T>['step'] = () => {
+      if (this.#idle !== null) this.#loopResumed()
+      delivery.completeCurrent()
+      const returnsBefore = returns
+      if (slice.shouldYield()) {
+        delivery.limitTurn()
+        return slice.yieldToEventLoop().then(() => waitForNext(returnsBefore))
+      }
+      try {
+        const item = delivery.poll(source)
+        return item === null ? waitForNext(returnsBefore) : { value: item, done: false }
+      } catch (error) {
+        onEnd()
+        throw error
+      }
+    }
+    const { telemetry } = this.#cluster
+    const items = tracedIterator<T>(telemetry, this.#settings.groupId, {
+      next: () => Promise.resolve(step()),
       return: () => {
         returns++
         delivery.returnCurrent()
@@ -549,7 +553,11 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
         return this
       },
     })
-    return { ...items, next: () => delivery.handOver(items.next()) }
+    return {
+      ...items,
+      next: () => delivery.handOver(items.next()),
+      step: telemetry.instruments === null ? step : () => items.next(),
+    }
   }
 
   /**

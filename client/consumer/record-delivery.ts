@@ -34,6 +34,11 @@ export interface ItemSource<T> {
   take(reader: PartitionReader): T | null
 }
 
+export interface StepIterator<T> extends AsyncIterableIterator<T> {
+  /** Like `next`, without a promise for an item that is at hand. The caller passes its own result to `handOver`. */
+  step(): IteratorResult<T> | Promise<IteratorResult<T>>
+}
+
 const turnMsMax = 100
 /** How long a rebalance or a close waits for the commit of a first start. */
 const startsMsMax = 5_000

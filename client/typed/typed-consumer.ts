@@ -1,11 +1,13 @@
 /** Consumers and share consumers whose records have types. */
 import type { CallOptions } from '../base/abort.ts'
 import { type KafkaError, SerdeFailed } from '../base/errors.ts'
+import { isPromise } from '../base/is-promise.ts'
 import type { OffsetToCommit, Position } from '../base/offsets.ts'
 import type { TopicPartition } from '../base/partition.ts'
 import type { ConsumerRecord } from '../base/record.ts'
 import type { TopicTypes } from '../base/serdes.ts'
 import type { Consumer, ConsumerBatch, ConsumerPosition, HeldBackRange } from '../consumer/consumer.ts'
+import type { StepIterator } from '../consumer/record-delivery.ts'
 import { type Decoder, type Handler, RejectRecord, refuseOptions } from '../handlers/handler.ts'
 import type { CallableJobHandler } from '../share/record-lock.ts'
 import type { ShareConsumer } from '../share/share-consumer.ts'
@@ -64,7 +66,7 @@ export class TypedConsumer<T extends TopicTypes, N extends TopicName<T>>
    * @throws SerdeFailed when a record cannot be deserialized
    */
   [Symbol.asyncIterator](): AsyncIterator<TypedRecord<T, N>> {
-    return this.#iterator(this.consumer[Symbol.asyncIterator](), (record) =>
+    return this.#iterator(this.consumer.recordIterator(), (record) =>
       this.#decode(record, () => this.consumer.skipCurrent()),
     )
   }
@@ -163,17 +165,18 @@ export class TypedConsumer<T extends TopicTypes, N extends TopicName<T>>
 
   /** @param decode never throws; its promise rejects, or resolves with null to skip the item */
   #iterator<I, O>(
-    items: AsyncIterator<I>,
+    items: AsyncIterator<I> & Partial<Pick<StepIterator<I>, 'step'>>,
     decode: (item: I) => O | Promise<O | null>,
   ): AsyncIterableIterator<O> {
     const leave = async (): Promise<IteratorResult<O>> => {
       await items.return?.()
       return { value: undefined, done: true }
     }
-    // These are no async functions, so that an item with synchronous serdes costs only one more promise.
+    // These are no async functions, so that a record with synchronous serdes costs no additional promise.
     const next = (): Promise<IteratorResult<O>> => {
       try {
-        return items.next().then(onItem)
+        const item = items.step?.() ?? items.next()
+        return isPromise(item) ? Promise.resolve(item).then(onItem) : Promise.resolve(onItem(item))
       } catch (error) {
         return Promise.reject(error)
       }

@@ -53,7 +53,7 @@ export function parseWithBigints(text: string): unknown {
   const json: unknown = JSON.parse(text)
   // A walk costs less than a search of the text, and long fractions and digits in strings do not mislead it.
   if (!mayBeRounded(json, 0)) return json
-  const markedText = markNumbers(text)
+  const markedText = markLongIntegers(text)
   return markedText === text ? json : withBigints(JSON.parse(markedText))
 }
 
@@ -69,16 +69,48 @@ function mayBeRounded(json: unknown, depth: number): boolean {
   return false
 }
 
+/** A quote, or an integer of 16 digits or more that is no part of a different number. */
+const quoteOrLongInteger = /"|(?<![\d.eE+-])-?\d{16,}(?![\d.eE])/g
+
+/** Like `markNumbers` for valid JSON, and several times faster, because it jumps over strings. */
+function markLongIntegers(text: string): string {
+  let [output, copied] = ['', 0]
+  quoteOrLongInteger.lastIndex = 0
+  while (quoteOrLongInteger.test(text)) {
+    const end = quoteOrLongInteger.lastIndex
+    if (text[end - 1] === '"') {
+      quoteOrLongInteger.lastIndex = endOfString(text, end)
+      continue
+    }
+    let start = end - 16
+    while (start > 0 && '-0123456789'.includes(text.charAt(start - 1))) start--
+    output += `${text.slice(copied, start)}"${mark}${text.slice(start, end)}"`
+    copied = end
+  }
+  return copied === 0 ? text : output + text.slice(copied)
+}
+
+/** Returns the index after the closing quote. @param start the index after the opening one */
+function endOfString(text: string, start: number): number {
+  for (let quote = text.indexOf('"', start); ; quote = text.indexOf('"', quote + 1)) {
+    let backslashes = 0
+    while (text[quote - 1 - backslashes] === '\\') backslashes++
+    if (backslashes % 2 === 0) return quote + 1
+  }
+}
+
 /** Replaces the marked integers in place. */
 function withBigints(json: unknown): unknown {
   if (typeof json === 'string') {
     const literal = numberLiteral(json)
     if (literal === null) return json
-    return Number.isSafeInteger(Number(literal)) ? Number(literal) : BigInt(literal)
+    const integer = BigInt(literal)
+    return Number.isSafeInteger(Number(integer)) ? Number(integer) : integer
   }
   if (typeof json !== 'object' || json === null) return json
   const parts = json as Record<string, unknown>
-  for (const name of Object.keys(parts)) parts[name] = withBigints(parts[name])
+  for (const name of Array.isArray(json) ? json.keys() : Object.keys(parts))
+    parts[name] = withBigints(parts[name])
   return parts
 }
 

@@ -71,6 +71,13 @@ t.test('integers beyond 2^53 are read and written as bigints', async (t) => {
     t.throws(() => json(options as never), { code: 'INVALID_ARGUMENT' })
 })
 
+t.test('long fractions, exponents and digits in strings are no integers', async (t) => {
+  const digits = '1800000000000000001'
+  const text = `[${digits}.0, 0.${digits}, ${digits}e0, 1e-${digits}, "\\" ${digits}\\\\",\n-${digits}]`
+  const expected = [...JSON.parse(text).slice(0, -1), -BigInt(digits)]
+  t.strictSame(json().deserialize(Buffer.from(text), context), expected)
+})
+
 t.test('without exactIntegers, every number is a double', async (t) => {
   const serde = json({ exactIntegers: false })
   t.strictSame(serde.deserialize(Buffer.from(rows), context), JSON.parse(rows))
