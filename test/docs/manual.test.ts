@@ -23,11 +23,11 @@ t.test('no page for users links to docs/internals, which the package leaves out'
   t.notMatch(readme, link, 'the README does so only for contributors')
 })
 
-t.test('of the hand-written pages, only those on upgrades mention feature levels', async (t) => {
+t.test('of the hand-written pages, only upgrades.md mentions feature levels', async (t) => {
   const mentions = ['README.md', ...pages].filter(
     (page) => !isGenerated(page) && /feature\s+level/i.test(read(page)),
   )
-  t.strictSame(mentions.toSorted(), ['docs/reference/releases.md', 'docs/upgrades.md'])
+  t.strictSame(mentions.toSorted(), ['docs/upgrades.md'])
 })
 
 t.test('no guide but upgrades.md speaks of earlier releases', async (t) => {
