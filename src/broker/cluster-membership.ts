@@ -149,15 +149,17 @@ export class ClusterMembership {
     const finalization = new Finalization({
       settings, image, features, peers, calls, commands, registration,
     })
-    this.#raise = new Raise({
-      world, dataDirectory, image, features, finalization, reconnect: () => this.brokersChanged(), onEvent,
-    })
 
     // Serving the other brokers while this one is the active controller.
     const quorum = new ClusterQuorum({ nodeId, clock, clusterLog, calls, image, peers, dataDirectory, onEvent })
     serveControllerCalls(calls, { image, clusterLog, quorum, membership: this })
     new AdmissionDesk({
       world, dataDirectory, image, clusterLog, quorum, peers, calls, onEvent,
+    })
+
+    // Raising older data.
+    this.#raise = new Raise({
+      world, dataDirectory, image, features, finalization, quorum, reconnect: () => this.brokersChanged(), onEvent,
     })
 
     // The replicas on this broker, and their leadership.

@@ -86,6 +86,12 @@ export class ClusterQuorum {
     return controllerTarget(this.#facts())
   }
 
+  /** Whether a release below feature level 5 has stored a list that omits voters, and it has yet to be completed. */
+  get hasShortList(): boolean {
+    const { length } = namedControllers(this.#options.image)
+    return length > 0 && length < this.target.length
+  }
+
   /** Whether this broker has had its vote since it started, or has learned that it gets none. */
   get isSettled(): boolean {
     return this.#isSettled

@@ -13,6 +13,7 @@ import { exponentialBackoff, TaskScope } from '../../io/task-scope.ts'
 import type { World } from '../../io/world.ts'
 import { baseLevel } from '../../machines/cluster/features.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
+import type { ClusterQuorum } from '../controller/cluster-quorum.ts'
 import type { FeatureLevels } from '../features/feature-levels.ts'
 import type { Finalization } from '../features/finalization.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
@@ -25,6 +26,7 @@ export interface RaiseOptions {
   readonly image: Readonly<ClusterState>
   readonly features: Pick<FeatureLevels, 'isRaised' | 'fence'>
   readonly finalization: Pick<Finalization, 'finalize'>
+  readonly quorum: Pick<ClusterQuorum, 'hasShortList'>
   /** Connects to the brokers at the addresses that the image has now. */
   readonly reconnect: () => void
   readonly onEvent: (event: BrokerEvent) => void
@@ -94,9 +96,12 @@ export class Raise {
   }
 
   async #raiseCluster(): Promise<void> {
-    const { image, finalization, reconnect } = this.#options
+    const { image, finalization, quorum, reconnect } = this.#options
     if (image.finalizedLevel >= baseLevel) return
     reconnect()
+    // At the new level, such a list would take the votes of the controllers that it omits.
+    if (quorum.hasShortList)
+      throw new Refused('NOT_CONTROLLER', 'the controller has yet to complete lograft.controllers')
     // Validate first, so that the earlier release can open the directory until every broker is ready to leave it.
     await finalization.finalize(baseLevel, true)
     await this.#fence()
