@@ -7,14 +7,16 @@
  */
 import { messageOf } from '../../src/base/errors.ts'
 import { blankComments } from '../../src/base/json-comments.ts'
+import { conflictOf } from '../../src/formats/avro/avro-definitions.ts'
 import { type AvroType, type NamedType, parseType } from '../../src/formats/avro/avro-model.ts'
 import { javaScriptNotation, type Notation } from '../../src/formats/avro/avro-notation.ts'
 import { avroReader } from '../../src/formats/avro/avro-reader.ts'
 import type { AvroInput, AvroValue, LogicalTypes, Longs } from '../../src/formats/avro/avro-types.ts'
 import { validateType } from '../../src/formats/avro/avro-validation.ts'
 import { avroWriter } from '../../src/formats/avro/avro-writer.ts'
-import { InvalidArgument } from '../base/errors.ts'
-import type { SerdeWithInput } from '../base/serdes.ts'
+import { InvalidArgument, SerdeOptionMissing } from '../base/errors.ts'
+import { checkBoolean } from '../base/options.ts'
+import type { SerdeContext, SerdeWithInput } from '../base/serdes.ts'
 import {
   checkSerdeOptions,
   type ReferencedSchema,
@@ -52,6 +54,14 @@ export interface AvroOptions<L extends LogicalTypes = LogicalTypes, N extends Lo
    * 2^53 is an error, since it may have been rounded.
    */
   readonly longs?: N
+  /** Writes a record without the properties that its schema lacks. Defaults to false, with which they are an error. */
+  readonly ignoreUnknownFields?: boolean
+  /**
+   * Whether a key or value whose whole schema is `bytes` begins with its length, for reading and for writing. Defaults
+   * to false, as in Confluent's serializers. Pass true for records of lograft 0.10 and earlier, or of
+   * `@kafkajs/confluent-schema-registry`. A table with such keys or values requires this option.
+   */
+  readonly bytesLengthPrefix?: boolean
 }
 
 /**
@@ -74,39 +84,73 @@ function avroSerde<T, I>(
   schema: unknown,
   options: AvroOptions,
 ): SerdeWithInput<T, I> {
-  checkSerdeOptions('avro', options, ['logicalTypes', 'longs'])
+  checkSerdeOptions('avro', options, ['logicalTypes', 'longs', 'ignoreUnknownFields', 'bytesLengthPrefix'])
   const { logicalTypes = 'values', longs = 'auto', references = [] } = options
+  const { ignoreUnknownFields = false, bytesLengthPrefix } = options
+  checkBoolean('ignoreUnknownFields', ignoreUnknownFields)
+  checkBoolean('bytesLengthPrefix', bytesLengthPrefix ?? false)
   if (!['auto', 'bigint', 'number'].includes(longs))
     throw new InvalidArgument(`longs must be 'auto', 'bigint' or 'number', not '${longs}'`)
-  const notation = javaScriptNotation(logicalTypes, longs)
-  const own = schema === undefined ? null : ownSchema(schema, references, notation)
+  const notation = { ...javaScriptNotation(logicalTypes, longs), rejectsUnknownFields: !ignoreUnknownFields }
+  const own = schema === undefined ? null : ownSchema(schema, references, notation, bytesLengthPrefix)
   const format: SchemaFormat = {
     schemaType: 'AVRO',
     writer: own,
     async readerOf(text, referencesOfWriter) {
       const writer = typeOf(text, await referencesOfWriter())
-      return avroReader(own?.type ?? writer, writer, notation)
+      const read = avroReader(own?.type ?? writer, writer, notation, bytesLengthPrefix)
+      return (payload, context) => {
+        checkForm(writer, bytesLengthPrefix, context)
+        return read(payload)
+      }
     },
   }
   return new RegistrySerde<T>(registry, format, options)
 }
 
 /** @throws InvalidArgument */
-function ownSchema(schema: unknown, references: readonly AvroReference[], notation: Notation) {
+function ownSchema(
+  schema: unknown,
+  references: readonly AvroReference[],
+  notation: Notation,
+  lengthPrefix?: boolean,
+) {
   try {
     const type = typeOf(schema, references)
     validateType(type)
-    const write = avroWriter(type, notation)
-    return { type, schema: textOf(schema), write: (value: unknown) => write(value, headerBytes) }
+    const write = avroWriter(type, notation, lengthPrefix)
+    return {
+      type,
+      schema: textOf(schema),
+      write(value: unknown, context?: SerdeContext): Buffer {
+        checkForm(type, lengthPrefix, context)
+        return write(value, headerBytes)
+      },
+    }
   } catch (cause) {
     throw new InvalidArgument(`invalid Avro schema: ${messageOf(cause)}`)
   }
 }
 
+/**
+ * A table reads all records of its topic, whoever has written them, and none tells whether it has the length. The wrong
+ * form would change the table's keys or values without an error, so neither can be the default.
+ * @throws SerdeOptionMissing
+ */
+function checkForm(type: AvroType, lengthPrefix: boolean | undefined, context?: SerdeContext): void {
+  if (type.kind !== 'bytes' || lengthPrefix !== undefined || context?.isTable !== true) return
+  throw new SerdeOptionMissing(
+    `a table whose ${context.part}s have the Avro schema "bytes" needs the option bytesLengthPrefix of avro(): true if lograft 0.10 or earlier has written its topic, and false for a new topic or for the records of Confluent's serializers`,
+  )
+}
+
 function typeOf(schema: unknown, references: readonly AvroReference[]): AvroType {
   const named = new Map<string, NamedType>()
-  for (const reference of references) parseType(parseJson(textOf(reference.schema)), named)
-  return parseType(parseJson(textOf(schema)), named)
+  const referenced = references.map((reference) => parseType(parseJson(textOf(reference.schema)), named))
+  const type = parseType(parseJson(textOf(schema)), named)
+  const conflict = conflictOf([...referenced, type])
+  if (conflict !== null) throw new Error(conflict)
+  return type
 }
 
 const bigintMark = 'lograft:bigint:'

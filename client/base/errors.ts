@@ -328,6 +328,9 @@ export class SerdeFailed extends KafkaError {
   }
 }
 
+/** A serde lacks an option without which it would have to guess. The record is not at fault, so no table skips it. */
+export class SerdeOptionMissing extends SerdeFailed {}
+
 /**
  * A serde throws this when something that it depends on is unavailable, such as a key service. The record is not at
  * fault: `run` waits and tries again without counting a delivery.
@@ -485,6 +488,7 @@ keepNames({
   NoOffset,
   LogTruncated,
   SerdeFailed,
+  SerdeOptionMissing,
   SerdeUnavailable,
   RegistryFailed,
   Aborted,

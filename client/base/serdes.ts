@@ -2,6 +2,7 @@
  * Serializers and deserializers of keys and values. An application declares the types of a topic once, and
  * the compiler checks what it sends there and reads from there.
  */
+import { isWellFormed } from '../../src/base/is-well-formed.ts'
 import { parseWithBigints } from '../../src/formats/json-numbers.ts'
 import type { RecordHeader } from '../../src/records/record.ts'
 import { describeValue } from './describe-value.ts'
@@ -16,6 +17,8 @@ export interface SerdeContext {
   readonly part: 'key' | 'value'
   /** Those of the record that is being deserialized. */
   readonly headers?: readonly RecordHeader[]
+  /** Whether a table calls, whose state would keep a misread record for good. */
+  readonly isTable?: boolean
 }
 
 /**
@@ -55,12 +58,15 @@ export function isSerdeOfKind(serde: object, kind: SerdeKind): boolean {
   return (serde as { [kindKey]?: SerdeKind })[kindKey] === kind && Object.hasOwn(serde, kindKey)
 }
 
+/** Text in UTF-8. It refuses whatever it would have to replace with U+FFFD; `bytes` accepts any data. */
 export const string: Serde<string> = {
   serialize(value) {
     if (typeof value !== 'string') throw new SerdeFailed(`it must be a string, not ${typeof value}`)
+    if (!isWellFormed(value))
+      throw new SerdeFailed('it has half of a surrogate pair, which UTF-8 cannot encode')
     return Buffer.from(value)
   },
-  deserialize: (bytes) => requireBytes(bytes).toString(),
+  deserialize: (bytes) => requireText(bytes),
 }
 setKind(string, 'string')
 
@@ -121,9 +127,15 @@ export function json<T>(
 export function nullable<T, S = unknown>(serde: Serde<T> & S): SerdeWithInput<T | null, InputOf<S>> {
   return {
     serialize: (value: T | null, context: SerdeContext) =>
-      value === null ? null : serde.serialize(value, context),
+      value === null ? null : serde.serialize(requireDefined(value), context),
     deserialize: (encoded, context) => (encoded === null ? null : serde.deserialize(encoded, context)),
   }
+}
+
+/** A misspelled property or a failed look-up must not delete a key. @throws SerdeFailed */
+export function requireDefined<T>(value: T): T {
+  if (value === undefined) throw new SerdeFailed('it is undefined: only null is a tombstone')
+  return value
 }
 
 /** @throws SerdeFailed when the key or value is null */

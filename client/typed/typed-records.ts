@@ -3,7 +3,14 @@ import { messageOf } from '../../src/base/errors.ts'
 import { InvalidArgument, KafkaError, RegistryFailed, SerdeFailed, SerdeUnavailable } from '../base/errors.ts'
 import { isPromise } from '../base/is-promise.ts'
 import type { Bytes, ConsumerRecord } from '../base/record.ts'
-import type { KeyOf, SerdeContext, TopicType, TopicTypes, ValueOf } from '../base/serdes.ts'
+import {
+  type KeyOf,
+  requireDefined,
+  type SerdeContext,
+  type TopicType,
+  type TopicTypes,
+  type ValueOf,
+} from '../base/serdes.ts'
 import type { ConsumerBatch } from '../consumer/consumer.ts'
 import { type DeliveredRecord, isRejection } from '../handlers/handler.ts'
 
@@ -51,7 +58,7 @@ export function serialize(
   const serde = context.part === 'key' ? declared.key : declared.value
   if (serde === undefined) return (given ?? null) as Bytes | null
   try {
-    const encoded = serde.serialize(given ?? null, context)
+    const encoded = serde.serialize(context.part === 'key' ? (given ?? null) : requireDefined(given), context)
     if (!isPromise(encoded)) return encoded
     return Promise.resolve(encoded).catch((cause: unknown) => failToSerialize(context, cause))
   } catch (cause) {

@@ -1,12 +1,6 @@
 import { assert } from '../base/assert.ts'
+import { isWellFormed } from '../base/is-well-formed.ts'
 import { Writer } from '../base/writer.ts'
-
-const loneSurrogate = /\p{Surrogate}/u
-
-/** Whether the text has no lone surrogate, which UTF-8 cannot encode and which would be read back as U+FFFD. */
-export function isWellFormed(text: string): boolean {
-  return !loneSurrogate.test(text)
-}
 
 /** A `Writer` that rejects values it would alter: the leader applies the change itself, and followers its bytes. */
 export class LosslessWriter extends Writer {

@@ -2,6 +2,7 @@
  * Avro's binary encoding, by avsc. It converts between bytes and *base values*, which lose nothing:
  *
  *     long       a number when it is a safe integer, otherwise a bigint
+ *     string     a string, or a Buffer when its bytes are not UTF-8
  *     union      { index, value }
  *     enum       { index }
  *     record     { f0, f1, ... }
@@ -11,6 +12,7 @@
 import avsc, { type Type } from 'avsc'
 import { boundedCollections } from './avro-collections.ts'
 import type { AvroType, NamedType } from './avro-model.ts'
+import { readString } from './avro-strings.ts'
 
 export type Long = number | bigint
 
@@ -30,6 +32,7 @@ interface Tap {
   readonly buf: Buffer
   pos: number
   readLong(): number
+  readString(): string | undefined
   writeLong(value: number): void
 }
 
@@ -73,6 +76,12 @@ class CheckedInt extends avsc.types.IntType {
   }
 }
 
+class ExactString extends avsc.types.StringType {
+  _read(tap: Tap): string | Buffer | undefined {
+    return readString(tap)
+  }
+}
+
 class IndexedUnion extends avsc.types.WrappedUnionType {
   _read(tap: Tap): Branch {
     const index = tap.readLong()
@@ -95,31 +104,52 @@ class IndexedUnion extends avsc.types.WrappedUnionType {
 const recordsPerValueMax = 100_000
 const scratch = Buffer.allocUnsafe(16 * 1024)
 
-export class BinaryEncoding {
+export interface PayloadEncoding {
+  /** @throws Error when the bytes are not exactly one value */
+  decode(bytes: Buffer): unknown
+  /** @param start the number of bytes that are left free for a header */
+  encode(base: unknown, start: number): Buffer
+}
+
+/**
+ * Returns the encoding of a whole key or value. Where that is `bytes`, Confluent's serializers leave out the length,
+ * also for a decimal. Nothing in a record tells whether it has one.
+ * @param lengthPrefix keeps the length, as Avro's specification does
+ * @source io.confluent.kafka.serializers.AbstractKafkaAvroSerializer; confluent_kafka.schema_registry.avro
+ * @throws Error
+ */
+export function payloadEncoding(type: AvroType, lengthPrefix: boolean): PayloadEncoding {
+  return type.kind === 'bytes' && !lengthPrefix ? bareBytes : new BinaryEncoding(type)
+}
+
+const bareBytes: PayloadEncoding = {
+  decode: (bytes) => Buffer.from(bytes),
+  encode: (base, start) => Buffer.concat([Buffer.alloc(start), base as Buffer]),
+}
+
+class BinaryEncoding implements PayloadEncoding {
   readonly #type: Type
 
   /** @throws Error */
   constructor(type: AvroType) {
     this.#type = avsc.Type.forSchema(structureOf(type, new Map()) as avsc.Schema, {
-      registry: { long: new ExactLong(), int: new CheckedInt() },
+      registry: { long: new ExactLong(), int: new CheckedInt(), string: new ExactString() },
       omitRecordMethods: true,
       typeHook: (schema: unknown, options: unknown) =>
         Array.isArray(schema) ? new IndexedUnion(schema, options) : boundedCollections(schema, options),
     })
   }
 
-  /** @throws Error when the bytes are not exactly one value */
   decode(bytes: Buffer): unknown {
     return this.#type.fromBuffer(bytes)
   }
 
-  /** @param start the number of bytes that are left free for a header */
   encode(base: unknown, start: number): Buffer {
     const end = this.#type.encode(base, scratch, start)
-    if (end >= 0) return Buffer.from(scratch.subarray(0, end))
     // avsc returns the number of missing bytes as a negative number.
-    const bytes = Buffer.allocUnsafe(scratch.length - end)
-    this.#type.encode(base, bytes, start)
+    const bytes = Buffer.allocUnsafe(end >= 0 ? end : scratch.length - end)
+    if (end >= 0) scratch.copy(bytes, 0, 0, end)
+    else this.#type.encode(base, bytes, start)
     return bytes
   }
 }

@@ -7,6 +7,7 @@
  */
 import avsc, { type Type } from 'avsc'
 import { setProperty } from '../set-property.ts'
+import { decodeString, readString } from './avro-strings.ts'
 
 /**
  * Null, empty records and fixed types without bytes may come in any number, so that a value has a limit for
@@ -100,7 +101,7 @@ class BoundedMap extends avsc.types.MapType {
     for (let count = itemsOfBlock(tap); count > 0; count = itemsOfBlock(tap)) {
       for (; count > 0; count--) {
         const from = tap.pos
-        const key = tap.readString()
+        const key = decodeString(readString(tap) ?? '')
         setProperty(values, key, type._read(tap))
         checkItem(tap, from)
       }

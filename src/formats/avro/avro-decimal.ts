@@ -5,10 +5,13 @@
  * @source Avro 1.11, "Logical Types", "Decimal"
  */
 
+/** No bytes are zero, as in Python. Some writers store that for a field with the default "". */
+export const unscaledOf = (bytes: Buffer): bigint =>
+  BigInt.asIntN(8 * bytes.length, BigInt(`0x0${bytes.toString('hex')}`))
+
 /** Returns '-12.50' for the unscaled value -1250 and scale 2. */
 export function formatDecimal(bytes: Buffer, scale: number): string {
-  if (bytes.length === 0) throw new Error('a decimal without bytes')
-  const unscaled = BigInt.asIntN(8 * bytes.length, BigInt(`0x${bytes.toString('hex')}`))
+  const unscaled = unscaledOf(bytes)
   const digits = `${unscaled < 0n ? -unscaled : unscaled}`.padStart(scale + 1, '0')
   const whole = digits.slice(0, digits.length - scale)
   return `${unscaled < 0n ? '-' : ''}${whole}${scale === 0 ? '' : `.${digits.slice(-scale)}`}`
@@ -20,7 +23,7 @@ export function formatDecimal(bytes: Buffer, scale: number): string {
  * @throws Error when the value is no decimal or has more digits than the schema allows
  */
 export function parseDecimal(value: unknown, precision: number, scale: number, size: number | null): Buffer {
-  const parts = typeof value === 'string' ? /^(-?)(\d+)(?:\.(\d+))?$/.exec(value) : null
+  const parts = typeof value === 'string' ? /^(-?)(\d+)(?:\.(\d+))?$/.exec(withoutExponent(value)) : null
   if (parts === null) throw new Error('not a decimal')
   const [, sign = '', whole = '', fraction = ''] = parts
   const decimals = fraction.replace(/0+$/, '')
@@ -35,6 +38,16 @@ export function parseDecimal(value: unknown, precision: number, scale: number, s
       .padStart(2 * bytes, '0'),
     'hex',
   )
+}
+
+/** Returns '0.00000015' for '1.5e-7', as JSON and libraries for decimals write it. */
+function withoutExponent(text: string): string {
+  const parts = /^(-?)(\d+)(?:\.(\d+))?e([+-]?\d{1,3})$/i.exec(text)
+  if (parts === null) return text
+  const [, sign, whole = '', fraction = '', exponent] = parts
+  const [digits, point] = [whole + fraction, whole.length + Number(exponent)]
+  if (point <= 0) return `${sign}0.${'0'.repeat(-point)}${digits}`
+  return `${sign}${digits.slice(0, point).padEnd(point, '0')}.${digits.slice(point) || '0'}`
 }
 
 /** One bit holds the sign. */

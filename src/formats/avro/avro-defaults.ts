@@ -3,6 +3,7 @@
  * @source Avro 1.12 specification, "Complex Types", "Records"
  */
 import { type Branch, fieldKey, type Long, longMax, longMin, toLong } from './avro-binary.ts'
+import { constraintOf } from './avro-constraints.ts'
 import {
   type AvroField,
   type AvroType,
@@ -20,12 +21,20 @@ export function defaultOf({ type, attributes }: AvroField): unknown {
   return new DefaultReader(true).read(type, attributes.default, 0)
 }
 
+/** Says what a part of the default would have to be for its logical type, as "" for a UUID; null if it can be written. */
+export function violationOfDefault({ type, attributes }: AvroField): string | null {
+  const reader = new DefaultReader(true)
+  reader.read(type, attributes.default, 0)
+  return reader.violation
+}
+
 /** Like Java, this accepts any string for an enum or a fixed. Such a default fails only when it is needed. */
 export function isAcceptedDefault(type: AvroType, json: unknown): boolean {
   return new DefaultReader(false).read(type, json, 0) !== undefined
 }
 
 class DefaultReader {
+  violation: string | null = null
   readonly #isStrict: boolean
   #steps = 0
 
@@ -57,8 +66,12 @@ class DefaultReader {
         )
       case 'record':
         return this.#record(type, json, depth)
-      default:
-        return this.#scalar(type, json)
+      default: {
+        const base = this.#scalar(type, json)
+        const constraint = base === undefined ? null : constraintOf(type)
+        if (constraint?.accepts(base as never) === false) this.violation ??= constraint.expected
+        return base
+      }
     }
   }
 

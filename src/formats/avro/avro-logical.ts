@@ -18,7 +18,7 @@ import type { Long } from './avro-binary.ts'
 import { formatDecimal, parseDecimal } from './avro-decimal.ts'
 import type { ScalarType } from './avro-model.ts'
 
-const msPerDay = 86_400_000
+export const msPerDay = 86_400_000
 /** PostgreSQL's limit, the largest among databases. The text of a decimal has this many digits. */
 const scaleMax = 16_383
 
@@ -126,6 +126,23 @@ export function logicalTypeOf(type: ScalarType): LogicalType | null {
     return { unit: `decimal of scale ${scale}`, codec: decimal(precision, scale, size) }
   }
   return typeof unit === 'string' && baseTypes.get(unit) === type.kind ? { unit } : null
+}
+
+/**
+ * Says why the values of a writer would mean something else to a reader whose base type can read them; null if they
+ * would not. The registry and the reader both ask this, so a compatible schema is a readable one.
+ * @param logicalType that of a notation, which may ignore logical types
+ */
+export function unitConflict(
+  reader: ScalarType,
+  writer: ScalarType,
+  logicalType = logicalTypeOf,
+): string | null {
+  const [unit, written] = [reader, writer].map((type) => logicalType(type)?.unit)
+  // Avro promotes between strings and bytes, but a decimal is not text.
+  const isText = reader.kind === 'string' || writer.kind === 'string'
+  if (unit === written || (!isText && (unit === undefined || written === undefined))) return null
+  return `cannot read ${written ?? writer.kind} as ${unit ?? reader.kind}`
 }
 
 function isInteger(value: unknown, least: number): value is number {

@@ -45,7 +45,8 @@ export const primitives: ReadonlySet<string> = new Set(
 const depthMax = 100
 
 /**
- * @param named the types of referenced schemas by full name; the types that this schema defines are added
+ * @param named the types of referenced schemas by full name; the types that this schema defines are added, or
+ *   replace them. `conflictOf` compares such definitions.
  * @throws Error
  */
 export function parseType(json: unknown, named = new Map<string, NamedType>()): AvroType {
@@ -54,6 +55,8 @@ export function parseType(json: unknown, named = new Map<string, NamedType>()): 
 
 class Parser {
   readonly #named: Map<string, NamedType>
+  /** The names that this schema defines. */
+  readonly #own = new Set<string>()
 
   constructor(named: Map<string, NamedType>) {
     this.#named = named
@@ -94,7 +97,7 @@ class Parser {
     const declared = typeof attributes.namespace === 'string' ? attributes.namespace : outerNamespace
     const name = fullName(String(required(attributes, 'name')), declared)
     const namespace = namespaceOf(name)
-    if (this.#named.has(name)) throw new Error(`"${name}" is defined twice`)
+    if (this.#own.has(name)) throw new Error(`"${name}" is defined twice`)
     const aliases = namesOf(attributes.aliases).map((alias) => fullName(alias, namespace))
     const named = { name, aliases, attributes }
     if (attributes.type === 'fixed')
@@ -119,10 +122,26 @@ class Parser {
   }
 
   #add(type: NamedType): NamedType {
+    this.#own.add(type.name)
     this.#named.set(type.name, type)
     return type
   }
 }
+
+/** Returns the types and all that they contain. */
+export function typesIn(roots: readonly AvroType[]): ReadonlySet<AvroType> {
+  const types = new Set(roots)
+  // The loop also visits what it adds.
+  for (const type of types) {
+    if ('items' in type) types.add(type.items)
+    if (type.kind === 'record') for (const field of type.fields) types.add(field.type)
+    if (type.kind === 'union') for (const branch of type.branches) types.add(branch)
+  }
+  return types
+}
+
+export const isScalarType = (type: AvroType): type is ScalarType =>
+  'attributes' in type && type.kind !== 'record'
 
 export const namesOf = (json: unknown): string[] => (Array.isArray(json) ? json.map(String) : [])
 

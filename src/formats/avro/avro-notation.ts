@@ -3,6 +3,7 @@
  */
 
 import { messageOf } from '../../base/errors.ts'
+import { isWellFormed } from '../../base/is-well-formed.ts'
 import { isFloat } from '../is-float.ts'
 import { type Long, longMax, longMin } from './avro-binary.ts'
 import { type LogicalType, type LogicalTypeCodec, logicalTypeOf } from './avro-logical.ts'
@@ -14,6 +15,7 @@ import {
   simpleName,
   type UnionType,
 } from './avro-model.ts'
+import { decodeString } from './avro-strings.ts'
 import type { LogicalTypes, Longs } from './avro-types.ts'
 
 export interface Scalar {
@@ -33,18 +35,18 @@ export interface Notation {
   /** Whether a property that is not a field of its record is an error. */
   readonly rejectsUnknownFields: boolean
   /** Returns null when the type has none, or when the notation ignores it. */
-  logicalType(type: ScalarType): LogicalType | null
+  logicalType(this: void, type: ScalarType): LogicalType | null
   scalar(type: ScalarType): Scalar
   /** Whether a scalar that is being written equals one that `fromBase` has returned. */
   isSame(read: unknown, given: unknown): boolean
   /** Describes an invalid value in an error message. */
-  describe(value: unknown): string
+  describe(this: void, value: unknown): string
 }
 
 export function javaScriptNotation(logicalTypes: LogicalTypes, longs: Longs): Notation {
   const logicalType = logicalTypes === 'base' ? () => null : logicalTypeOf
   return {
-    rejectsUnknownFields: false,
+    rejectsUnknownFields: true,
     logicalType,
     describe,
     isSame: Object.is,
@@ -84,7 +86,7 @@ export function logicalScalar(codec: LogicalTypeCodec): Scalar {
   }
 }
 
-const same = (base: unknown): unknown => base
+export const same = (base: unknown): unknown => base
 const isNegativeZero = (value: unknown): boolean => Object.is(value, -0)
 
 const longReaders: { readonly [L in Longs]: (base: Long) => unknown } = {
@@ -127,7 +129,7 @@ export function baseScalar(type: ScalarType, longs: Longs = 'auto'): Scalar {
     case 'double':
       return scalar('number', (value) => typeof value === 'number')
     case 'string':
-      return { kind: 'string', expected: '"string"', fromBase: same, toBase: wellFormed }
+      return { kind: 'string', expected: '"string"', fromBase: decodeString, toBase: wellFormed }
     case 'enum':
       return enumScalar(type)
     default:
@@ -139,10 +141,8 @@ function isLong(value: unknown): boolean {
   return typeof value === 'bigint' ? value >= longMin && value <= longMax : Number.isSafeInteger(value)
 }
 
-/** Replaces lone surrogates, which avsc would write as invalid UTF-8 that other libraries cannot read. */
-export function wellFormed(value: unknown): string | undefined {
-  return typeof value === 'string' ? (value as string & { toWellFormed(): string }).toWellFormed() : undefined
-}
+const wellFormed = (value: unknown): string | undefined =>
+  typeof value === 'string' && isWellFormed(value) ? value : undefined
 
 function enumScalar({ name, symbols }: EnumType): Scalar {
   const bases = new Map<unknown, object>(symbols.map((symbol, index) => [symbol, { index }]))
@@ -169,6 +169,8 @@ function bytesScalar(size: number | null): Scalar {
 export function describe(value: unknown): string {
   if (value === undefined) return 'absent'
   if (typeof value === 'bigint') return `${value}n`
+  if (typeof value === 'string' && !isWellFormed(value))
+    return 'text with half of a surrogate pair, which UTF-8 cannot encode'
   if (typeof value === 'string') return JSON.stringify(value.length > 60 ? `${value.slice(0, 60)}...` : value)
   if (typeof value === 'number' || typeof value === 'boolean' || value === null) return `${value}`
   if (ArrayBuffer.isView(value)) return `${value.byteLength} bytes`

@@ -5,8 +5,9 @@
  */
 import { messageOf } from '../../base/errors.ts'
 import { setProperty } from '../set-property.ts'
-import { BinaryEncoding, type Branch, fieldKey } from './avro-binary.ts'
+import { type Branch, fieldKey, payloadEncoding } from './avro-binary.ts'
 import { defaultOf } from './avro-defaults.ts'
+import { unitConflict } from './avro-logical.ts'
 import {
   type AvroField,
   type AvroType,
@@ -19,22 +20,31 @@ import {
   simpleName,
   type UnionType,
 } from './avro-model.ts'
-import { type Notation, wrappers } from './avro-notation.ts'
+import { type Notation, same, wrappers } from './avro-notation.ts'
 
 /** Converts a base value of the writer's type. */
 type Convert = (base: never) => unknown
 type BaseRecord = Readonly<Record<string, unknown>>
 
+interface FieldReader {
+  readonly name: string
+  /** The property of the writer's base value. */
+  readonly key: string
+  readonly convert: Convert
+}
+
 /**
  * Returns a function that decodes one value, and throws an Error when it cannot.
+ * @param lengthPrefix see `payloadEncoding`
  * @throws Error when no value of the writer can be read
  */
 export function avroReader(
   reader: AvroType,
   writer: AvroType,
   notation: Notation,
+  lengthPrefix = false,
 ): (bytes: Buffer) => unknown {
-  const binary = new BinaryEncoding(writer)
+  const binary = payloadEncoding(writer, lengthPrefix)
   const convert = new Resolution(notation).resolve(reader, writer)
   return (bytes) => convert(binary.decode(bytes) as never)
 }
@@ -58,6 +68,7 @@ class Resolution {
     if (reader.kind === 'enum') return symbolReader(reader, writer as EnumType)
     if (!('items' in reader)) return this.#scalar(reader, writer as ScalarType)
     const item = this.resolve(reader.items, (writer as typeof reader).items)
+    if (item === same) return same
     if (reader.kind === 'array') return (items: never[]) => items.map((base) => item(base))
     return (entries: BaseRecord) => {
       const map = {}
@@ -83,20 +94,10 @@ class Resolution {
     return ({ index, value }: Branch) => (converts[index] ?? empty)(value as never)
   }
 
-  /** Prefers the branch with the writer's full name, then a matching one, then a promotion. */
   #toUnion(reader: UnionType, writer: AvroType): Convert {
-    const criteria: ((branch: AvroType) => boolean)[] = [
-      (branch) => branch.kind === writer.kind && branchName(branch) === branchName(writer),
-      (branch) =>
-        'name' in branch && branch.kind === writer.kind && branch.aliases.includes(branchName(writer)),
-      (branch) => matches(branch, writer),
-      (branch) => isPromotable(writer, branch),
-    ]
-    for (const criterion of criteria) {
-      const index = reader.branches.findIndex(criterion)
-      if (index >= 0) return this.#branch(reader, index, writer)
-    }
-    throw cannotRead(reader, writer)
+    const index = branchFor(reader, writer)
+    if (index < 0) throw cannotRead(reader, writer)
+    return this.#branch(reader, index, writer)
   }
 
   #branch(reader: UnionType, index: number, writer: AvroType): Convert {
@@ -120,11 +121,7 @@ class Resolution {
     try {
       const indexes = new Map(writer.fields.map(({ name }, index) => [name, index]))
       const fields = reader.fields.map((field) => this.#field(field, writer, indexes))
-      entry.convert = (base: BaseRecord) => {
-        const record = {}
-        for (const { name, key, convert } of fields) setProperty(record, name, convert(base[key] as never))
-        return record
-      }
+      entry.convert = recordReader(fields)
       return entry.convert
     } catch (failure) {
       byWriter.set(writer, { ...entry, failure })
@@ -132,7 +129,7 @@ class Resolution {
     }
   }
 
-  #field(field: AvroField, writer: RecordType, indexes: ReadonlyMap<string, number>) {
+  #field(field: AvroField, writer: RecordType, indexes: ReadonlyMap<string, number>): FieldReader {
     const { name, type, aliases } = field
     const index = [name, ...aliases].map((one) => indexes.get(one)).find((one) => one !== undefined) ?? -1
     const written = writer.fields[index]
@@ -151,19 +148,46 @@ class Resolution {
   }
 
   #scalar(reader: ScalarType, writer: ScalarType): Convert {
-    const [unit, written] = [reader, writer].map((type) => this.#notation.logicalType(type)?.unit)
-    if (unit !== undefined && written !== undefined && unit !== written)
-      throw new Error(`cannot read ${written} as ${unit}`)
+    const conflict = unitConflict(reader, writer, this.#notation.logicalType)
+    if (conflict !== null) throw new Error(conflict)
     if (reader.kind === 'fixed' && writer.kind === 'fixed' && reader.size !== writer.size)
       throw new Error(`the size of ${reader.name} has changed from ${writer.size} to ${reader.size}`)
     const { fromBase } = this.#notation.scalar(reader)
-    if (reader.kind === writer.kind || reader.kind === 'long') return fromBase
-    // Avro promotes strings to bytes, but a string is not a decimal.
-    if (unit !== undefined) throw new Error(`cannot read ${writer.kind} as ${unit}`)
+    if (reader.kind === writer.kind || reader.kind === 'long' || reader.kind === 'string') return fromBase
     if (reader.kind === 'bytes') return (text: string) => fromBase(Buffer.from(text) as never)
-    const promote = reader.kind === 'string' ? String : Number
-    return (base) => fromBase(promote(base) as never)
+    return (base) => fromBase(Number(base) as never)
   }
+}
+
+/** Generates an object literal, which is several times as fast as a loop that adds the properties by name. */
+function recordReader(fields: readonly FieldReader[]): Convert {
+  const properties = fields.map(({ name, key }, index) => {
+    // Only a computed `__proto__` is an ordinary property.
+    const property = name === '__proto__' ? '["__proto__"]' : JSON.stringify(name)
+    return `${property}: converts[${index}](base["${key}"])`
+  })
+  return new Function('converts', `return (base) => ({ ${properties.join()} })`)(
+    fields.map(({ convert }) => convert),
+  )
+}
+
+/**
+ * Returns the index of the branch that reads a type; -1 for none. It prefers the branch with the writer's full name, then
+ * a matching one, then a promotion.
+ */
+export function branchFor({ branches }: UnionType, writer: AvroType): number {
+  const criteria: ((branch: AvroType) => boolean)[] = [
+    (branch) => branch.kind === writer.kind && branchName(branch) === branchName(writer),
+    (branch) =>
+      'name' in branch && branch.kind === writer.kind && branch.aliases.includes(branchName(writer)),
+    (branch) => matches(branch, writer),
+    (branch) => isPromotable(writer, branch),
+  ]
+  for (const criterion of criteria) {
+    const index = branches.findIndex(criterion)
+    if (index >= 0) return index
+  }
+  return -1
 }
 
 function symbolReader(reader: EnumType, writer: EnumType): Convert {

@@ -10,6 +10,7 @@ import {
   type NamedType,
   primitives,
   type RecordType,
+  typesIn,
   valueExcerpt,
 } from './avro-model.ts'
 
@@ -17,16 +18,11 @@ const identifier = /^[\p{L}_][\p{L}\p{Nd}_]*$/u
 
 /** @throws Error that names the invalid part */
 export function validateType(root: AvroType): void {
-  const types = new Set([root])
-  // The loop also visits what it adds.
-  for (const type of types) {
+  for (const type of typesIn([root])) {
     if ('name' in type) validateNamed(type)
-    if ('items' in type) types.add(type.items)
-    if (type.kind === 'record') for (const field of type.fields) types.add(field.type)
     if (type.kind !== 'union') continue
     if (type.branches.some(({ kind }) => kind === 'union')) throw new Error('a union contains a union')
     checkUnique(type.branches.map(branchName), 'a union has the branch')
-    for (const branch of type.branches) types.add(branch)
   }
 }
 

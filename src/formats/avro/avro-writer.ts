@@ -1,19 +1,23 @@
 /** Checks values against a schema and encodes them. */
 
+import { isWellFormed } from '../../base/is-well-formed.ts'
 import { setProperty } from '../set-property.ts'
-import { BinaryEncoding, type Branch, fieldKey } from './avro-binary.ts'
-import { defaultOf } from './avro-defaults.ts'
+import { type Branch, fieldKey, payloadEncoding } from './avro-binary.ts'
+import { constraintOf } from './avro-constraints.ts'
+import { defaultOf, violationOfDefault } from './avro-defaults.ts'
 import {
   type Attributes,
+  type AvroField,
   type AvroType,
   branchName,
   isAttributes,
+  isScalarType,
   type RecordType,
   type ScalarType,
   simpleName,
   type UnionType,
 } from './avro-model.ts'
-import { type Notation, type Scalar, wellFormed, wrappers } from './avro-notation.ts'
+import { type Notation, type Scalar, wrappers } from './avro-notation.ts'
 
 /** Converts a value to its base value. @param original the base value before an edit @throws Mismatch */
 type Convert = (value: unknown, original: unknown) => unknown
@@ -26,12 +30,14 @@ class Mismatch extends Error {
 /**
  * Returns a function that encodes one value after `start` free bytes. It throws an Error that names the invalid field.
  * Given the `original` bytes of an edited value, it keeps the union branches of the scalars that have not changed.
+ * @param lengthPrefix see `payloadEncoding`
  */
 export function avroWriter(
   type: AvroType,
   notation: Notation,
+  lengthPrefix = false,
 ): (value: unknown, start: number, original?: Buffer) => Buffer {
-  const binary = new BinaryEncoding(type)
+  const binary = payloadEncoding(type, lengthPrefix)
   const convert = new Compiler(notation).compile(type)
   return (value, start, original) => {
     try {
@@ -50,9 +56,13 @@ function convertAt(key: string | number, convert: Convert, value: unknown, origi
   try {
     return convert(value, original)
   } catch (error) {
-    if (error instanceof Mismatch) error.path.unshift(key)
-    throw error
+    throw located(error, key)
   }
+}
+
+function located(error: unknown, key: string | number): unknown {
+  if (error instanceof Mismatch) error.path.unshift(key)
+  return error
 }
 
 /** Buffers, Dates and Maps are objects whose properties are not their content. */
@@ -69,8 +79,6 @@ const hasHiddenContent = (value: object): boolean =>
 const propertyOf = (object: Attributes, name: string): unknown =>
   name in Object.prototype && !Object.hasOwn(object, name) ? undefined : object[name]
 
-const isScalar = (type: AvroType): type is ScalarType => 'attributes' in type && type.kind !== 'record'
-
 class Compiler {
   readonly #notation: Notation
   readonly #records = new Map<RecordType, Convert>()
@@ -82,8 +90,8 @@ class Compiler {
   compile(type: AvroType): Convert {
     if (type.kind === 'record') return this.#records.get(type) ?? this.#record(type)
     if (type.kind === 'union') return this.#union(type)
-    if (isScalar(type)) {
-      const { toBase, expected } = this.#notation.scalar(type)
+    if (isScalarType(type)) {
+      const { toBase, expected } = this.#scalar(type)
       return (value) => {
         const base = toBase(value)
         if (base === undefined) throw this.#mismatch(expected, value)
@@ -104,53 +112,80 @@ class Compiler {
     return (value, original) => {
       if (!isObject(value)) throw this.#mismatch('a plain object', value)
       const map = {}
-      for (const key of Object.keys(value))
-        setProperty(map, wellFormed(key) ?? key, convertAt(key, item, value[key], memberOf(original, key)))
+      for (const key of Object.keys(value)) {
+        if (!isWellFormed(key)) throw new Mismatch(`has a key that is ${this.#notation.describe(key)}`)
+        setProperty(map, key, convertAt(key, item, value[key], memberOf(original, key)))
+      }
       return map
     }
   }
 
+  /** Adds the constraint of the logical type, unless the notation converts its values, which checks them. */
+  #scalar(type: ScalarType): Scalar {
+    const scalar = this.#notation.scalar(type)
+    const constraint = constraintOf(type)
+    if (constraint === null || this.#notation.logicalType(type)?.codec !== undefined) return scalar
+    const toBase = (value: unknown): unknown => {
+      const base = scalar.toBase(value)
+      return base !== undefined && constraint.accepts(base as never) ? base : undefined
+    }
+    return { ...scalar, expected: constraint.expected, toBase }
+  }
+
+  /** Generates an object literal, which is several times as fast as a loop that copies the properties by name. */
   #record(type: RecordType): Convert {
-    const fields: { name: string; key: string; convert: Convert; fallback: unknown; isInherited: boolean }[] =
-      []
+    const converts: Convert[] = []
+    const names = type.fields.map(({ name }) => name)
+    const properties = names.map((name, index) => {
+      const [key, quoted] = [fieldKey(index), JSON.stringify(name)]
+      const given = name in Object.prototype ? `propertyOf(value, ${quoted})` : `value[${quoted}]`
+      return `${key}: converts[at = ${index}](${given}, original?.${key})`
+    })
+    const source = `return (value, original) => {
+      check(value)
+      let at = 0
+      try { return { ${properties.join()} } } catch (error) { throw located(error, names[at]) }
+    }`
+    const scope = { check: this.#recordCheck(type), converts, names, located, propertyOf }
+    const convert: Convert = new Function(...Object.keys(scope), source)(...Object.values(scope))
+    // The record is known before its fields are compiled, because they may contain it.
+    this.#records.set(type, convert)
+    for (const field of type.fields) converts.push(this.#field(field))
+    return convert
+  }
+
+  /** A property that is undefined has nothing to lose, and JSON would omit it. */
+  #recordCheck(type: RecordType): (value: unknown) => void {
     const names = new Set(type.fields.map(({ name }) => name))
-    const convertRecord: Convert = (value, original) => {
+    const { rejectsUnknownFields, describe } = this.#notation
+    return (value) => {
       if (!isAttributes(value) || hasHiddenContent(value))
         throw this.#mismatch(`a record ${type.name}`, value)
-      const unknown = this.#notation.rejectsUnknownFields && Object.keys(value).find((key) => !names.has(key))
-      if (typeof unknown === 'string')
-        throw new Mismatch(
-          `has the property ${this.#notation.describe(unknown)}, which is not a field of ${type.name}`,
-        )
-      const base: Record<string, unknown> = {}
-      for (const { name, key, convert, fallback, isInherited } of fields) {
-        const given = isInherited ? propertyOf(value, name) : value[name]
-        base[key] =
-          given === undefined && fallback !== undefined
-            ? fallback
-            : convertAt(name, convert, given, memberOf(original, key))
+      if (!rejectsUnknownFields) return
+      for (const key of Object.keys(value)) {
+        if (!names.has(key) && value[key] !== undefined)
+          throw new Mismatch(`has the property ${describe(key)}, which is not a field of ${type.name}`)
       }
-      return base
     }
-    this.#records.set(type, convertRecord)
-    for (const [index, field] of type.fields.entries()) {
-      const convert = this.compile(field.type)
-      fields.push({
-        name: field.name,
-        key: fieldKey(index),
-        convert,
-        fallback: defaultOf(field),
-        isInherited: field.name in Object.prototype,
-      })
+  }
+
+  #field(field: AvroField): Convert {
+    const convert = this.compile(field.type)
+    const fallback = defaultOf(field)
+    if (fallback === undefined) return convert
+    const violation = violationOfDefault(field)
+    return (value, original) => {
+      if (value !== undefined) return convert(value, original)
+      if (violation === null) return fallback
+      throw new Mismatch(`is absent, and its default cannot be written, because it is not ${violation}`)
     }
-    return convertRecord
   }
 
   /** The branch is chosen from the top level of the value, so nested unions never backtrack. */
   #union(type: UnionType): Convert {
     const converts = type.branches.map((branch) => this.compile(branch))
     const scalars = type.branches.flatMap((branch, index) =>
-      isScalar(branch) ? [{ index, scalar: this.#notation.scalar(branch) }] : [],
+      isScalarType(branch) ? [{ index, scalar: this.#scalar(branch) }] : [],
     )
     const array = type.branches.findIndex(({ kind }) => kind === 'array')
     const wrapped = wrappers(type, this.#notation)
@@ -159,7 +194,7 @@ class Compiler {
     const expected = type.branches
       .map((branch, index) => {
         if (wrapped[index] !== null) return `{ ${wrapped[index]}: ... }`
-        return isScalar(branch) ? this.#notation.scalar(branch).expected : branchName(branch)
+        return isScalarType(branch) ? this.#scalar(branch).expected : branchName(branch)
       })
       .join(' or ')
     const isUnchanged = (before: Branch, value: unknown): boolean => {
@@ -248,7 +283,7 @@ const hasField = ({ fields }: RecordType, key: string): boolean => fields.some((
 
 function fits(record: RecordType, value: Attributes, keys: readonly string[]): boolean {
   return (
-    keys.every((key) => hasField(record, key)) &&
+    keys.every((key) => hasField(record, key) || value[key] === undefined) &&
     record.fields.every(
       ({ name, attributes }) => attributes.default !== undefined || propertyOf(value, name) !== undefined,
     )

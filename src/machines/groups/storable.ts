@@ -4,7 +4,7 @@
  */
 import { stringSizeMax } from '../../base/bytes.ts'
 import { Refused } from '../../base/errors.ts'
-import { isWellFormed } from '../lossless-writer.ts'
+import { isWellFormed } from '../../base/is-well-formed.ts'
 
 export function isStorable(text: string): boolean {
   if (!isWellFormed(text)) return false

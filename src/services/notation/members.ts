@@ -52,12 +52,12 @@ export const headersMax = 100_000
  * @throws InvalidRecord if the JSON text of the object has more than `headersMax` properties
  */
 export function objectOf(json: Written | undefined, path?: string): WrittenObject | null {
-  const entries = entriesOf(json, path)
+  const entries = orderedMembers(json, path)
   return entries === null ? null : Object.fromEntries(entries)
 }
 
 /** Like `objectOf`, but returns the members in the order of their text, and with repeated names. */
-export function entriesOf(json: Written | undefined, path?: string): [string, Written][] | null {
+export function orderedMembers(json: Written | undefined, path?: string): [string, Written][] | null {
   if (!(json instanceof JsonSpan))
     return typeof json === 'object' && json !== null && !Array.isArray(json) ? Object.entries(json) : null
   if (!json.isObject) return null

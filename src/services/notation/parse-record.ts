@@ -20,7 +20,6 @@ import { compactJsonOf, contentBytes, isUnedited, type WrittenContent, writtenCo
 import {
   type ContentEncoding,
   describeWritten,
-  entriesOf,
   headerMembers,
   headersMax,
   InvalidRecord,
@@ -28,6 +27,7 @@ import {
   listOf,
   Members,
   objectOf,
+  orderedMembers,
   type Part,
   recordMembers,
   safeIntegerOf,
@@ -221,7 +221,7 @@ function headersOf(
     }
   }
   const written = record.json.headers ?? []
-  const byName = entriesOf(written, 'headers')
+  const byName = orderedMembers(written, 'headers')
   if (byName !== null) return byName.map(([name, value]) => headerOf({ name, value }, shortName(name)))
   const headers =
     listOf(written) ?? record.fail('headers', `must be an object or a list, not ${describeWritten(written)}`)

@@ -86,14 +86,3 @@ export function msOfJson(value: unknown): number | undefined {
   const instant = typeof value === 'string' ? parseInstant(value) : null
   return instant?.nanos === 0 ? instant.ms : undefined
 }
-
-/** Returns a number, or a string that holds one, as text without an exponent. Any other value is returned as it is. */
-export function decimalOfJson(value: unknown): unknown {
-  const text = numberLiteral(value) ?? value
-  const parts = typeof text === 'string' ? /^(-?)(\d+)(?:\.(\d+))?e([+-]?\d{1,3})$/i.exec(text) : null
-  if (parts === null) return text
-  const [, sign, whole = '', fraction = '', exponent] = parts
-  const [digits, point] = [whole + fraction, whole.length + Number(exponent)]
-  if (point <= 0) return `${sign}0.${'0'.repeat(-point)}${digits}`
-  return `${sign}${digits.slice(0, point).padEnd(point, '0')}.${digits.slice(point) || '0'}`
-}

@@ -1,4 +1,4 @@
-/** Input that must be refused or repaired, because it would be stored as something else. */
+/** Input that must be refused, because it would be stored as something else. */
 import t from 'tap'
 import { avro } from '../../../client/avro/avro.ts'
 import { SchemaRegistry } from '../../../client/client.ts'
@@ -19,10 +19,6 @@ t.test('a Map or a promise is not a record whose fields all have their defaults'
   for (const value of [new Map([['a', 5]]), Promise.resolve({ a: 5 }), Buffer.from('{"a":5}'), new Date(0)])
     await t.rejects(write(schema, value), { message: /must be a record R/ })
   t.equal(await write(schema, Object.assign(new Error(), { a: 1 })), '02')
-})
-
-t.test('the keys of a map are valid UTF-8', async (t) => {
-  t.equal(await write('{"type":"map","values":"int"}', { '\ud800': 1 }), '0206efbfbd0200')
 })
 
 t.test('a number that would become an infinite float is refused', async (t) => {

@@ -142,7 +142,7 @@ t.test('a reader resolves branches by name, and promotes values', async (t) => {
   t.match(await failure(reader.read(byCard)), { message: /no branch for Card/ })
 })
 
-t.test('any name is a field, and a lone surrogate does not become invalid UTF-8', async (t) => {
+t.test('any name is a field, and a Map is no map', async (t) => {
   const { roundTrip, write } = serdeOf(
     record('Größe', field('__proto__', 'int'), field('constructor', 'int', { default: 2 })),
   )
@@ -151,7 +151,6 @@ t.test('any name is a field, and a lone surrogate does not become invalid UTF-8'
     ['constructor', 2],
   ])
   t.match(await failure(write({})), { message: /__proto__ must be "int", not absent/ })
-  t.equal((await serdeOf('string').write('\ud800')).subarray(5).toString('hex'), '06efbfbd')
   t.match(await failure(serdeOf({ type: 'map', values: 'int' }).write(new Map([['a', 1]]))), {
     message: /plain object/,
   })

@@ -21,6 +21,8 @@ const { LOGRAFT_PYTHON: python = join(toolsDirectory, 'python/bin/python'), LOGR
 const script = fileURLToPath(new URL('../../../../test/client/avro/fastavro_peer.py', import.meta.url))
 const skip = spawnSync(python, ['-c', 'import fastavro']).status !== 0 && notInstalled('fastavro')
 const notation = javaScriptNotation('values', 'auto')
+/** fastavro follows the specification, also where the whole schema is `bytes`. */
+const lengthPrefix = true
 
 interface Result {
   readonly written: string
@@ -35,8 +37,12 @@ function caseOf(seed: number) {
   const { schema, evolved } = generated
   const [type, later] = [parseType(schema), parseType(evolved)]
   const sample = generated.sample(2)
-  const written = avroWriter(type, notation)(sample.js, 0)
-  const resolved = avroWriter(later, notation)(avroReader(later, type, notation)(written), 0)
+  const written = avroWriter(type, notation, lengthPrefix)(sample.js, 0)
+  const resolved = avroWriter(
+    later,
+    notation,
+    lengthPrefix,
+  )(avroReader(later, type, notation, lengthPrefix)(written), 0)
   const sent = {
     schema,
     evolved,
@@ -61,7 +67,7 @@ t.test('fastavro and the Avro layer agree on generated schemas and values', { sk
     const checks = {
       bytes: [sent.written, result.written],
       'read by fastavro': [result.read, result.value],
-      'read by the client': [avroReader(type, type, notation)(theirs), js],
+      'read by the client': [avroReader(type, type, notation, lengthPrefix)(theirs), js],
       resolution: [result.resolvedThere, result.resolvedHere],
       JSON: [codec.decode(codec.encode(json)), json],
     }

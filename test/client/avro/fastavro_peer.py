@@ -4,6 +4,7 @@ import decimal
 import io
 import json
 import sys
+import uuid
 
 import fastavro
 
@@ -14,6 +15,8 @@ CONSTRUCTORS = {
     "bytes": bytes.fromhex,
     "decimal": decimal.Decimal,
     "date": datetime.date.fromisoformat,
+    "uuid": uuid.UUID,
+    "time": lambda ms: (EPOCH + datetime.timedelta(milliseconds=ms)).time(),
     "timestamp": lambda ms: EPOCH + datetime.timedelta(milliseconds=ms),
 }
 
@@ -54,4 +57,5 @@ def run(case):
     }
 
 
-json.dump([run(case) for case in json.load(sys.stdin)], sys.stdout)
+if __name__ == "__main__":
+    json.dump([run(case) for case in json.load(sys.stdin)], sys.stdout)

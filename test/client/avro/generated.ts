@@ -115,6 +115,16 @@ export class Generator {
         const ms = Number(this.#integer(45))
         return { js: new Date(ms), python: python('timestamp', ms) }
       }),
+      complex({ type: 'string', logicalType: 'uuid' }, 'string', () => {
+        const js = this.#bytes(16)
+          .toString('hex')
+          .replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+        return { js, python: python('uuid', js) }
+      }),
+      complex({ type: 'int', logicalType: 'time-millis' }, 'number', () => {
+        const js = this.#pick([0, 86_399_999, this.#random.below(86_400_000)])
+        return { js, python: python('time', js) }
+      }),
       complex({ type: 'int', logicalType: 'date' }, 'string', () => {
         const js = new Date(Number(this.#integer(20)) * 86_400_000).toISOString().slice(0, 10)
         return { js, python: python('date', js) }

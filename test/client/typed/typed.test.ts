@@ -56,6 +56,19 @@ t.test('typed records are sent and received', async (t) => {
   t.throws(() => typed.consumer({ topics: ['undeclared'] }), { code: 'INVALID_ARGUMENT' })
 })
 
+t.test('undefined is no tombstone, and a string is valid UTF-8', async (t) => {
+  const topic = await newTopic()
+  const context = { topic, part: 'value' } as const
+  for (const value of [nullable(string), nullable(bytes), bytes, json()]) {
+    await using producer = client.typed({ [topic]: { value } }).producer()
+    await t.rejects(producer.send(topic, undefined as never), { code: 'SERDE_FAILED', message: /undefined/ })
+  }
+  t.throws(() => nullable(bytes).serialize(undefined as never, context), /only null is a tombstone/)
+  t.throws(() => string.serialize('\ud83d', context), { code: 'SERDE_FAILED', message: /surrogate/ })
+  t.throws(() => string.deserialize(Buffer.of(0xff), context), { code: 'SERDE_FAILED', message: /UTF-8/ })
+  t.equal(string.deserialize(Buffer.from('\ufeff\ufffd'), context), '\ufeff\ufffd')
+})
+
 t.test(
   'a record that cannot be deserialized ends the loop or is skipped, and is not committed',
   async (t) => {

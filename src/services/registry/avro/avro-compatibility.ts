@@ -1,15 +1,19 @@
 /**
  * Whether data of a writer's schema can be read with a reader's schema, and if not, what breaks it.
+ * Unlike Java, it also refuses a changed time unit or decimal scale, with which a reader would misread every value.
  * @source Avro 1.12 specification, "Schema Resolution"; the messages are those of Java's SchemaCompatibility
  */
 
+import { unitConflict } from '../../../formats/avro/avro-logical.ts'
 import {
   type AvroType,
   isPromotable,
+  isScalarType,
   type NamedType,
   type RecordType,
   simpleName,
 } from '../../../formats/avro/avro-model.ts'
+import { branchFor } from '../../../formats/avro/avro-reader.ts'
 import { parseMarked } from '../json-text.ts'
 import type { SchemaType } from '../schema-type.ts'
 import { avroMeaning, resolvedAvro } from './avro-meaning.ts'
@@ -50,6 +54,9 @@ class Comparison {
       return writer.branches.flatMap((branch) => this.compare(reader, branch, path))
     }
     if (reader.kind === 'union') {
+      // A reader does not try further branches when the first that it chooses has a different unit.
+      const conflicts = unitProblems(reader.branches[branchFor(reader, writer)], writer, path)
+      if (conflicts.length > 0) return conflicts
       const isReadable = reader.branches.some((branch) => this.compare(branch, writer, path).length === 0)
       return isReadable ? [] : [`the union at '${path || '/'}' has no branch that reads ${nameOf(writer)}`]
     }
@@ -92,7 +99,7 @@ class Comparison {
       case 'fixed':
         if (writer.kind !== 'fixed') break
         return reader.size === writer.size
-          ? []
+          ? unitProblems(reader, writer, path)
           : [`the size of ${reader.name} has changed from ${writer.size} to ${reader.size}`]
       case 'enum': {
         if (writer.kind !== 'enum') break
@@ -107,7 +114,8 @@ class Comparison {
         if (writer.kind !== 'record') break
         return this.#compareFields(reader, writer, path)
       default:
-        if (reader.kind === writer.kind || isPromotable(writer, reader)) return []
+        if (reader.kind === writer.kind || isPromotable(writer, reader))
+          return unitProblems(reader, writer, path)
     }
     return [`the type at '${path || '/'}' has changed from ${nameOf(writer)} to ${nameOf(reader)}`]
   }
@@ -123,6 +131,12 @@ class Comparison {
       return [`the field '${field.name}' at '${at}' has no default value and is missing in the other schema`]
     })
   }
+}
+
+function unitProblems(reader: AvroType | undefined, writer: AvroType, path: string): string[] {
+  const conflict =
+    reader !== undefined && isScalarType(reader) && isScalarType(writer) ? unitConflict(reader, writer) : null
+  return conflict === null ? [] : [`the logical type at '${path || '/'}' has changed: ${conflict}`]
 }
 
 /** Whether the names match, directly or by an alias of the reader. As in Java, namespaces are ignored. */

@@ -10,6 +10,7 @@ import {
   parseType,
   primitives,
 } from '../../../formats/avro/avro-model.ts'
+import { invalidSchema } from '../errors.ts'
 import { type Json, type JsonObject, parseMarked, sortedJson, stringifyWithBigints } from '../json-text.ts'
 import type { AvroSchema } from './avro-schema.ts'
 import { avroText } from './avro-text.ts'
@@ -17,7 +18,8 @@ import { avroText } from './avro-text.ts'
 export const avroMeaning = (schema: AvroSchema): string => stringifyWithBigints(sortedJson(inlined(schema)))
 
 /** Returns a schema that needs no references. It is parsed again, so that its numbers stay as they were written. */
-export function resolvedAvro({ texts }: AvroSchema): string {
+export function resolvedAvro({ texts, conflict }: AvroSchema): string {
+  if (conflict !== null) throw invalidSchema(conflict)
   const named = new Map<string, NamedType>()
   const sources = texts.map(({ text }) => parseMarked(text))
   for (const source of sources) parseType(source, named)

@@ -2,6 +2,7 @@
 
 import { messageOf } from '../../../base/errors.ts'
 import { blankComments, hasUnclosedComment } from '../../../base/json-comments.ts'
+import { conflictOf } from '../../../formats/avro/avro-definitions.ts'
 import { type AvroType, type NamedType, parseType } from '../../../formats/avro/avro-model.ts'
 import { validateType } from '../../../formats/avro/avro-validation.ts'
 import { invalidSchema } from '../errors.ts'
@@ -23,7 +24,9 @@ export interface AvroSchema extends ParsedSchema {
   /** The schema as parsed JSON. Integers beyond 2^53 are bigints. */
   readonly json: unknown
   /** The texts of all schemas that this one refers to, each once, and then its own. */
-  readonly texts: readonly ParsedSchema[]
+  readonly texts: readonly (ParsedSchema & { readonly root: AvroType })[]
+  /** Says which name has different definitions in them. Only a stored or imported schema can have one. */
+  readonly conflict: string | null
 }
 
 /**
@@ -44,9 +47,11 @@ export function parseAvro(text: string, references: readonly AvroSchema[] = [], 
     if (isNew) validateNew(root)
     // Compute both forms that earlier releases may have stored: release 0.2 also rewrote 2.0 as 2.
     const earlierTexts = [rewriteExactly, rewriteJson].map((rewrite) => rewrite(jsonText, earlierForm))
-    const own = { text: avroText(parseMarked(jsonText), named), earlierTexts }
+    const own = { root, text: avroText(parseMarked(jsonText), named), earlierTexts }
     const texts = [...new Set(references.flatMap((reference) => reference.texts)), own]
-    return { root, named, json, texts, source, ...own }
+    const conflict = references.length === 0 ? null : conflictOf(texts.map((one) => one.root))
+    if (isNew && conflict !== null) throw new Error(conflict)
+    return { named, json, texts, conflict, source, ...own }
   } catch (error) {
     if (source.includes('/*') && hasUnclosedComment(source)) throw invalidSchema('a /* comment is not closed')
     throw invalidSchema(messageOf(error))

@@ -3,14 +3,13 @@
  * and longs beyond 2^53, which most JSON parsers would round.
  */
 import { type Long, toLong } from '../../../formats/avro/avro-binary.ts'
-import { isUuidText, type LogicalTypeCodec, logicalTypeOf } from '../../../formats/avro/avro-logical.ts'
+import { type LogicalTypeCodec, logicalTypeOf } from '../../../formats/avro/avro-logical.ts'
 import type { ScalarType } from '../../../formats/avro/avro-model.ts'
 import { baseScalar, logicalScalar, type Notation, type Scalar } from '../../../formats/avro/avro-notation.ts'
 import { avroReader } from '../../../formats/avro/avro-reader.ts'
 import { avroWriter } from '../../../formats/avro/avro-writer.ts'
 import {
   bytesOfJson,
-  decimalOfJson,
   describeJson,
   floatOfJson,
   floatToJson,
@@ -24,13 +23,15 @@ import type { PayloadCodec } from '../schema-type.ts'
 import { avroSample } from './avro-sample.ts'
 import type { AvroSchema } from './avro-schema.ts'
 
-export function avroCodec({ root }: AvroSchema): PayloadCodec {
+export function avroCodec({ root, conflict }: AvroSchema): PayloadCodec {
   const read = avroReader(root, root, jsonNotation)
   let write: ReturnType<typeof avroWriter> | undefined
   return {
     decode: (payload) => withNumbers(JSON.stringify(read(payload))),
     sample: (nowMs) => avroSample(root, jsonNotation, nowMs),
     encode(json, _message, original) {
+      // Clients could not read the value.
+      if (conflict !== null) throw new Error(conflict)
       write ??= avroWriter(root, jsonNotation)
       return write(parseValue(json), 0, original)
     },
@@ -86,9 +87,6 @@ function jsonScalar(type: ScalarType): Scalar {
         penalty: () => 1,
       }
     case 'string':
-      // Accept only a UUID, because the deserializers of Java and Python throw on other text.
-      if (type.attributes.logicalType === 'uuid')
-        return { ...base, expected: 'a UUID', toBase: (value) => (isUuidText(value) ? value : undefined) }
       return { ...base, toBase: (value) => (isText(value) ? base.toBase(value) : undefined) }
     default:
       return base
@@ -107,7 +105,7 @@ function jsonLogical(type: ScalarType, codec: LogicalTypeCodec): Scalar {
     return base !== undefined && logical.fromBase(base as never) === value ? 0 : 2
   }
   if (type.kind !== 'int' && type.kind !== 'long')
-    return { ...logical, penalty, toBase: (value) => logical.toBase(decimalOfJson(value)) }
+    return { ...logical, penalty, toBase: (value) => logical.toBase(numberLiteral(value) ?? value) }
   const base = jsonScalar(type)
   const isTimestamp = codec.kind === 'date'
   return {

@@ -149,3 +149,36 @@ t.test('what is no schema is refused with its reason', async (t) => {
   ]
   for (const [text, message] of cases) t.throws(() => parseAvro(text), { errorCode: 42201, message })
 })
+
+t.test('a changed unit or scale is incompatible, because readers would misread it', async (t) => {
+  const time = (unit: string) => ({ type: 'long', logicalType: `timestamp-${unit}` })
+  const money = (scale: number, more = {}) => ({
+    type: 'bytes',
+    logicalType: 'decimal',
+    precision: 9,
+    scale,
+    ...more,
+  })
+  const fixed = { type: 'fixed', name: 'Money', size: 8 }
+  const problemsOf = (...schemas: [writer: unknown, reader: unknown]) =>
+    incompatibilities(parseAvro(JSON.stringify(schemas[1])), parseAvro(JSON.stringify(schemas[0]))).join()
+  for (const [writer, reader] of [
+    [time('millis'), time('micros')],
+    [
+      ['null', time('millis')],
+      ['null', 'double', time('micros')],
+    ],
+    [{ type: 'int', logicalType: 'date' }, time('millis')],
+    [money(2), money(3)],
+    [money(2, fixed), money(3, fixed)],
+    ['string', money(2)],
+    [money(2), 'string'],
+  ])
+    t.match(problemsOf(writer, reader), /the logical type at '\/' has changed: cannot read/)
+  for (const [writer, reader] of [
+    ['long', time('millis')],
+    [time('millis'), ['null', 'long']],
+    [money(2), money(2, { precision: 12 })],
+  ])
+    t.equal(problemsOf(writer, reader), '')
+})
