@@ -98,8 +98,6 @@ t.test('the controller lets one host be demoted, and any be degraded by an opera
   t.same(degrade(3, 'operator'), [0, 1])
   t.throws(() => degrade(2, 'link', [0]), { code: 'POLICY_VIOLATION' })
   t.same(degrade(2, 'link', [0, 1]), [2])
-  state.finalizedLevel = 7
-  t.throws(() => degrade(2, ''), { code: 'UNSUPPORTED_VERSION' })
 })
 
 function diagnose(seen: Partial<Observation>, seconds = 12, from = noDiagnosis) {

@@ -15,7 +15,6 @@ function start(selector = rackAwareSelector) {
   replica.commit(3)
   const replicationStatus = () => [{ id: 2, durableOffset: 3 }]
   Object.assign(replica, { start: 1, inSync: [1, 2], replicationStatus })
-  Object.assign(broker.image, { finalizedLevel: 3 })
   const session = new SessionClient((api, request, version) => fixture.ask(api, version, request))
   const fetch = async (offset: number, options: FetchOptions = {}) =>
     String(await session.fetch({ 'events-0': offset }, { rackId: 'b', sessionEpoch: -1, ...options })).slice(

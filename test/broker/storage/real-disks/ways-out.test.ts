@@ -1,13 +1,11 @@
-// @needs debian releases root
+// @needs debian root
 // @slow mounts file systems, and takes several minutes
 // @release
 /** Runs each remedy in the table under "A full disk" in docs/operations.md, on real file systems (R-46). */
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { root } from '../../../runner/tiers.ts'
-import { executable } from '../../../support/processes.ts'
-import { release } from '../../../upgrade/releases.ts'
 import { Scene, type Setup, type Stored } from './scene.ts'
 import { unavailable } from './small-disk.ts'
 
@@ -159,29 +157,23 @@ test('`cleanup.policy=snapshot`', { ...variants[0], fileSystem: 'btrfs' })
 test('`cleanup.policy=delete`', { ...variants[2], fileSystem: 'xfs' }, { isRestarted: true })
 test('a tiered topic', { ...variants[1], fileSystem: 'tmpfs' }, { isRestarted: true })
 
-const withoutReserve = release('e2ad8d97')
-
 t.test(
-  'a data directory of release 0.6 opens without space for a reserve, and that release opens it again',
-  { skip: unavailable('tmpfs') || withoutReserve.skip },
+  'a data directory without a reserve opens without space for one',
+  { skip: unavailable('tmpfs') },
   async (t) => {
-    const previous = join(withoutReserve.directory, 'build/bundle/cli/lograft.js')
-    const scene = await new Scene({ ...variants[0], fileSystem: 'tmpfs' }, { executable: previous }).launch(t)
+    const scene = await new Scene({ ...variants[0], fileSystem: 'tmpfs' }).launch(t)
     const node = scene.node(1)
     const [disk] = scene.disks
-    const restartWith = async (program: string, isFull: boolean): Promise<void> => {
-      await node.stop()
-      if (isFull) disk?.fill()
-      node.configure({ executable: program })
-      await node.start()
-      await scene.expect(t, 'bystander', scene.acknowledged('bystander'))
-    }
+    const reserve = join(node.dataDir, 'reserve')
     await scene.createTopic('bystander', 1)
     await scene.send('bystander', 5, 1)
-    await restartWith(executable, true)
+    await node.stop()
+    rmSync(reserve, { recursive: true })
+    disk?.fill()
+    await node.start()
+    await scene.expect(t, 'bystander', scene.acknowledged('bystander'))
     disk?.unfill()
     await scene.untilRecovered()
-    t.ok(existsSync(join(node.dataDir, 'reserve')))
-    await restartWith(previous, false)
+    t.ok(existsSync(reserve))
   },
 )
