@@ -184,7 +184,6 @@ export const eventCatalog = {
     'snapshot.upload.kept': ['warn', 'Abandoned snapshot uploads could not be deleted, usually for lack of disk space.', 'See [abandoned uploads](../retention.md#abandoned-uploads).'],
   },
   'Tiered storage': {
-    'remote.proxy.bypassed': ['warn', 'The proxy of `HTTPS_PROXY` or `HTTP_PROXY` did not reach the object store or STS, so the broker connects directly.', 'Correct the proxy and restart the broker, or add the host to `NO_PROXY`.'],
     'remote.store.unreachable': ['warn', 'At startup, the object store did not respond, or has worked before and now rejects requests. The broker starts without it.', 'Check the store, `lograft.remote.url` and `lograft.remote.endpoint`.'],
     'remote.store.mismatch': ['error', 'Another broker has not written to this object store for a minute, so it uses a different one or cannot reach it.', 'Give all brokers the same store, and copy the objects of the others into it.'],
     'remote.uploaded': ['debug', 'Records were uploaded, and the manifest names their object.'],

@@ -76,7 +76,7 @@ export class RemoteTier {
   static async open(options: RemoteTierOptions): Promise<RemoteTier> {
     const { world, files, dataDir, nodeId, clusterId, settings, onEvent } = options
     const known = new KnownStore({ disk: world.disk, files }, dataDir, settings)
-    const store = await openObjectStore(world, settings, onEvent)
+    const store = await openObjectStore(world, settings)
     // The marker also covers a data directory of release 0.4, and a new address of the same store.
     const hasWorked = async (): Promise<boolean> =>
       known.isConfigured || (clusterId !== '' && (await brokersUsing(store, clusterId)).has(nodeId))

@@ -1,6 +1,5 @@
 /** Opens the object store that the settings name. */
 import { messageOf } from '../../base/errors.ts'
-import type { BrokerEvent } from '../../base/event.ts'
 import type { Settings } from '../../config/settings.ts'
 import { invalidSetting } from '../../config/values.ts'
 import { lazyModule } from '../../io/lazy-module.ts'
@@ -22,11 +21,7 @@ const s3Settings = [
  * Makes no request. The caller closes the store, which leaves a `world.objectStore` open for others.
  * @throws Refused INVALID_CONFIG
  */
-export async function openObjectStore(
-  world: World,
-  settings: Settings,
-  onEvent?: (event: BrokerEvent) => void,
-): Promise<ObjectStore> {
+export async function openObjectStore(world: World, settings: Settings): Promise<ObjectStore> {
   if (world.objectStore !== undefined) return new StoreSession(world.objectStore, world.clock)
   const url = settings.get('lograft.remote.url').replace(/(?<=[^/])\/+$/, '')
   if (url === '') {
@@ -42,7 +37,6 @@ export async function openObjectStore(
     }
     return (await loadS3()).openS3Store(world, url, settings.get('lograft.remote.endpoint'), {
       encryption,
-      onEvent,
     })
   }
   const misplaced = s3Settings.find((name) => settings.get(name) !== '')

@@ -197,7 +197,7 @@ t.test('an agent that is down is an outage, not a refusal', async (t) => {
   t.has(await source.get(), { accessKeyId: 'INSTANCE' })
 })
 
-t.test('requests to STS try the proxy, and then the direct route', async (t) => {
+t.test('requests to STS use only the proxy', async (t) => {
   const sts = await startMock(t)
   const proxy = await startProxy(t, sts)
   proxy.status = 503
@@ -218,5 +218,5 @@ t.test('requests to STS try the proxy, and then the direct route', async (t) => 
     store.list(''),
     fails('unavailable', /A role gave no credentials.*the proxy .* did not connect/),
   )
-  t.ok(sts.connections > 0)
+  t.equal(sts.connections, 0)
 })

@@ -320,7 +320,7 @@ for (const scheme of ['http', 'https']) {
       fails('refused', /certificate/),
     )
     proxy.status = 403
-    await t.resolves(storeAt(t, mock.endpoint, env).put('direct', []))
+    await t.rejects(storeAt(t, mock.endpoint, env).list(''), fails('refused', /proxy .* did not connect/))
     mock.script.push(...Array<Responder>(3).fill(() => {}))
     proxy.status = 200
     await t.rejects(storeAt(t, mock.endpoint, env, 100).list(''), fails('unavailable', /silent|timed out/))
@@ -329,30 +329,14 @@ for (const scheme of ['http', 'https']) {
   })
 }
 
-t.test('a proxy that does not reach the store is bypassed, with one warning', async (t) => {
+t.test('a proxy that fails is named, and never bypassed', async (t) => {
   const [mock, proxy] = [await startMock(t), await startMock(t)]
-  const failures: Responder[] = [
-    respond(502),
-    respond(407),
-    respond(200, 'Log in', { 'content-type': 'text/html' }),
-    (response) => response.destroy(),
-  ]
-  proxy.script.push(...failures)
-  for (const HTTP_PROXY of [
-    ...failures.map(() => proxy.endpoint),
-    proxy.endpoint.replace('http', 'socks5'),
-  ]) {
-    const events: string[] = []
-    const env = { ...keys, no_proxy: '', HTTP_PROXY }
-    const store = openS3Store(world, 's3://logs', mock.endpoint, {
-      env,
-      onEvent: ({ event }) => events.push(event),
-    })
-    t.teardown(() => store.close())
-    mock.script.push(respond(200, 'records'))
-    t.equal(await read(store, 'a', 0, 7), 'records')
-    await store.put('b', [])
-    t.strictSame(events, ['remote.proxy.bypassed'])
+  const env = { no_proxy: '', HTTP_PROXY: proxy.endpoint }
+  for (const failure of [respond(407), respond(200, 'Log in', { 'content-type': 'text/html' })]) {
+    proxy.script.splice(0, Infinity, failure, failure, failure)
+    await t.rejects(read(storeAt(t, mock.endpoint, env), 'a', 0, 6), /through the proxy/)
   }
-  t.equal(proxy.requests.length, failures.length)
+  const socks = { ...env, HTTP_PROXY: proxy.endpoint.replace('http', 'socks5') }
+  await t.rejects(storeAt(t, mock.endpoint, socks).list(''), /HTTP_PROXY must be .* NO_PROXY/)
+  t.equal(mock.requests.length, 0)
 })

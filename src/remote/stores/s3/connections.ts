@@ -28,18 +28,19 @@ type ConnectTls = (url: URL, options: tls.ConnectionOptions) => Promise<Duplex>
 const pooling = { keepAlive: true, maxSockets: 64 }
 
 export class Connections {
+  /** Makes TLS connections, through the proxy if there is one. */
+  readonly agent: https.Agent
   readonly #env: NodeJS.ProcessEnv
   readonly #silenceMsMax: number
   readonly #plainAgent = new http.Agent(pooling)
   readonly #tlsAgent: https.Agent
-  readonly #tunnelAgent: https.Agent
   readonly #handshakes = new Set<Duplex>()
 
   constructor({ ca, silenceMsMax }: ConnectionOptions, env: NodeJS.ProcessEnv) {
     this.#env = env
     this.#silenceMsMax = silenceMsMax
     const options = { ...pooling, ...(ca && { ca }) }
-    this.#tunnelAgent = new ConnectingAgent(options, (url, tlsOptions) => this.connectTls(url, tlsOptions))
+    this.agent = new ConnectingAgent(options, (url, tlsOptions) => this.#connectTls(url, tlsOptions))
     this.#tlsAgent = new https.Agent(options)
   }
 
@@ -48,13 +49,13 @@ export class Connections {
     const options = { ...head, timeout: this.#silenceMsMax }
     const proxy = proxyFor(url, this.#env)
     if (url.protocol === 'https:')
-      return https.request(url, { ...options, agent: proxy === null ? this.#tlsAgent : this.#tunnelAgent })
+      return https.request(url, { ...options, agent: proxy === null ? this.#tlsAgent : this.agent })
     if (proxy === null) return http.request(url, { ...options, agent: this.#plainAgent })
     return this.#requestToProxy(proxy, { ...head, path: url.origin + head.path })
   }
 
   /** Resolves after the handshake. TLS runs inside the tunnel, so a proxy sees neither requests nor credentials. */
-  async connectTls(url: URL, options: tls.ConnectionOptions): Promise<Duplex> {
+  async #connectTls(url: URL, options: tls.ConnectionOptions): Promise<Duplex> {
     const proxy = proxyFor(url, this.#env)
     const tunnel = proxy && { socket: await this.#openTunnel(proxy, `${url.hostname}:${url.port || 443}`) }
     return await new Promise((resolve, reject) => {
@@ -80,7 +81,7 @@ export class Connections {
 
   close(): void {
     for (const socket of this.#handshakes) socket.destroy(new Error('the store is closed'))
-    for (const agent of [this.#plainAgent, this.#tlsAgent, this.#tunnelAgent]) agent.destroy()
+    for (const agent of [this.#plainAgent, this.#tlsAgent, this.agent]) agent.destroy()
   }
 
   #requestToProxy({ url, headers }: HttpProxy, head: RequestHead): http.ClientRequest {
@@ -117,7 +118,7 @@ export class Connections {
 }
 
 /** An agent whose connections are made by a function. */
-export class ConnectingAgent extends https.Agent {
+class ConnectingAgent extends https.Agent {
   readonly #connect: ConnectTls
 
   constructor(options: https.AgentOptions, connect: ConnectTls) {

@@ -1,14 +1,13 @@
 /** Finds the address of a bucket in the settings, the AWS variables and the AWS profile, in this order. */
 import { Refused } from '../../../base/errors.ts'
-import type { BrokerEvent } from '../../../base/event.ts'
 import { invalidSetting } from '../../../config/values.ts'
 import { readTextFile } from '../../../io/secret-file.ts'
 import { Workers } from '../../../io/workers.ts'
 import type { Disk, World } from '../../../io/world.ts'
 import { resolveRegionAlias } from './amazon-host.ts'
 import { awsVariable, readAwsProfile } from './aws-profile.ts'
+import { Connections } from './connections.ts'
 import { CredentialSource } from './credentials.ts'
-import { Routes } from './routes.ts'
 import { type BucketAddress, isRegionName, S3Client } from './s3-client.ts'
 import { type Encryption, S3Store } from './s3-store.ts'
 
@@ -16,7 +15,6 @@ export interface S3Options {
   readonly env?: NodeJS.ProcessEnv
   readonly silenceMsMax?: number
   readonly encryption?: Encryption
-  readonly onEvent?: ((event: BrokerEvent) => void) | undefined
 }
 
 /** @param url s3://BUCKET/PREFIX @throws Refused INVALID_CONFIG */
@@ -24,12 +22,7 @@ export function openS3Store(
   world: Pick<World, 'disk' | 'clock' | 'threads'>,
   url: string,
   endpoint: string,
-  {
-    env = process.env,
-    silenceMsMax = 20_000,
-    encryption = { algorithm: '', kmsKeyId: '' },
-    onEvent = () => {},
-  }: S3Options = {},
+  { env = process.env, silenceMsMax = 20_000, encryption = { algorithm: '', kmsKeyId: '' } }: S3Options = {},
 ): S3Store {
   const [bucket = '', ...names] = url.slice('s3://'.length).split('/')
   if (names.some((name) => /^\.{0,2}$/.test(name)))
@@ -40,12 +33,16 @@ export function openS3Store(
       'needs lograft.remote.encryption=aws:kms or aws:kms:dsse',
     )
   const address = { ...bucketAddressOf(world.disk, env, bucket, endpoint), silenceMsMax }
-  const routes = new Routes(address, env, onEvent)
+  // The issuer of credentials gets Node's authorities, because AWS_CA_BUNDLE may hold only that of a private store.
+  const connections = {
+    toStore: new Connections(address, env),
+    toIssuer: new Connections({ silenceMsMax }, env),
+  }
   const credentials = new CredentialSource(world, env, {
-    httpsAgent: routes.credentialsAgent,
+    httpsAgent: connections.toIssuer.agent,
     region: address.region,
   })
-  const client = new S3Client(address, routes, credentials, world.clock)
+  const client = new S3Client(address, connections, credentials, world.clock)
   return new S3Store(url, names.map((name) => `${name}/`).join(''), client, new Workers(world), encryption)
 }
 

@@ -26,8 +26,6 @@ export function proxyFor(target: URL, env: NodeJS.ProcessEnv): HttpProxy | null 
   return { url: new URL(origin), headers: username === '' ? {} : { 'Proxy-Authorization': `Basic ${login}` } }
 }
 
-export const isProxied = (target: URL, env: NodeJS.ProcessEnv): boolean => settingFor(target, env) !== null
-
 function settingFor(target: URL, env: NodeJS.ProcessEnv): { variable: string; value: string } | null {
   const read = (name: string) => awsVariable(env, name.toLowerCase()) ?? awsVariable(env, name) ?? ''
   const variable = target.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY'

@@ -8,7 +8,6 @@ import { amazonHost, type EndpointVariant } from './amazon-host.ts'
 import type { ConnectionOptions, Connections } from './connections.ts'
 import type { AwsCredentials, CredentialSource } from './credentials.ts'
 import { type ErrorResponse, faultOf, faultOfError, mayNeedNewCredentials } from './failures.ts'
-import type { Routes } from './routes.ts'
 import { elementText } from './xml.ts'
 
 export interface BucketAddress extends EndpointVariant, ConnectionOptions {
@@ -63,20 +62,31 @@ export function bucketUrlOf(address: BucketAddress, region: string): URL {
   return url
 }
 
+interface S3Connections {
+  readonly toStore: Connections
+  /** To the service that issues credentials, such as STS. */
+  readonly toIssuer: Connections
+}
+
 export class S3Client {
   readonly #address: BucketAddress
   readonly #credentials: CredentialSource
   readonly #clock: Clock
-  readonly #routes: Routes
+  readonly #connections: S3Connections
   readonly #inProgress = new Set<AbortController>()
   #signing: Signing
   #isClosed = false
 
-  constructor(address: BucketAddress, routes: Routes, credentials: CredentialSource, clock: Clock) {
+  constructor(
+    address: BucketAddress,
+    connections: S3Connections,
+    credentials: CredentialSource,
+    clock: Clock,
+  ) {
     this.#address = address
     this.#credentials = credentials
     this.#clock = clock
-    this.#routes = routes
+    this.#connections = connections
     this.#signing = { region: address.region, clockOffsetMs: 0 }
   }
 
@@ -109,7 +119,8 @@ export class S3Client {
   close(): void {
     this.#isClosed = true
     for (const controller of this.#inProgress) controller.abort(closed())
-    this.#routes.close()
+    this.#connections.toStore.close()
+    this.#connections.toIssuer.close()
   }
 
   /** Repeats a request that was signed for the wrong region or with the wrong time. */
@@ -118,14 +129,11 @@ export class S3Client {
     for (let corrections = 0; ; corrections++) {
       const signing = this.#signing
       const url = bucketUrlOf(this.#address, signing.region)
-      const response = await this.#routes.toStore(url, async (route) => {
-        const proxy = route.describeProxy(url)
-        const received = await this.#exchange(route, request, credentials, signal).catch((error: unknown) => {
-          throw faultOfError(operation + proxy, error)
-        })
-        if (proxy !== '' && !isFromS3(received)) throw faultOf(operation + proxy, received)
-        return received
+      const proxy = this.#connections.toStore.describeProxy(url)
+      const response = await this.#exchange(request, credentials, signal).catch((error: unknown) => {
+        throw faultOfError(operation + proxy, error)
       })
+      if (proxy !== '' && !isFromS3(response)) throw faultOf(operation + proxy, response)
       const corrected = correctedSigning(signing, response, Date.now())
       if (corrected === null || corrections === correctionsMax) {
         if (mayNeedNewCredentials(response)) this.#credentials.invalidate()
@@ -135,12 +143,7 @@ export class S3Client {
     }
   }
 
-  #exchange(
-    route: Connections,
-    request: S3Request,
-    credentials: AwsCredentials,
-    signal: AbortSignal,
-  ): Promise<S3Response> {
+  #exchange(request: S3Request, credentials: AwsCredentials, signal: AbortSignal): Promise<S3Response> {
     const { method, body = [] } = request
     const { silenceMsMax } = this.#address
     const url = bucketUrlOf(this.#address, this.#signing.region)
@@ -152,7 +155,7 @@ export class S3Client {
         // The server may close an idle connection just as it is reused, and every request is idempotent.
         const isStale =
           sent.reusedSocket && !hasResponse && ['ECONNRESET', 'EPIPE'].includes(error.code ?? '')
-        if (isStale && !signal.aborted) resolve(this.#exchange(route, request, credentials, signal))
+        if (isStale && !signal.aborted) resolve(this.#exchange(request, credentials, signal))
         else reject(error)
       }
       const onResponse = (response: http.IncomingMessage, sent: http.ClientRequest): void => {
@@ -184,7 +187,7 @@ export class S3Client {
         })
       }
       const open = (pinned: PinnedAddress): http.ClientRequest => {
-        const sent = route.request(url, { method, path, headers, signal, ...pinned })
+        const sent = this.#connections.toStore.request(url, { method, path, headers, signal, ...pinned })
         sent.on('response', (response) => onResponse(response, sent))
         sent.on('timeout', () => {
           reject(new Error(`the server was silent for ${silenceMsMax / 1000} s`))
