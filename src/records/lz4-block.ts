@@ -1,6 +1,8 @@
 /**
  * LZ4 blocks in TypeScript. The encoder serves machines on which the native package does not load. The decoder takes
  * linked blocks, and those that wasm-blocks.ts gives up on.
+ *
+ * The native package decodes nothing, because it accepts blocks that other decoders refuse (see `BlockRules.isStrict`).
  * @source https://github.com/lz4/lz4/blob/dev/doc/lz4_Block_format.md
  */
 
