@@ -40,17 +40,9 @@ A context, a file for \`--command-config\` and a cluster at any other address ha
 
 ## When a command refuses or asks
 
-If \`KAFKA_BROKERS\` has chosen the cluster, a command that [changes something](../command-line.md#commands-that-change-something) first looks for others:
-
-| besides \`KAFKA_BROKERS\` | the command |
-|---|---|
-| a different cluster responds at \`127.0.0.1:9092\` | refuses with exit code 2, and names both |
-| the current context, or \`LOGRAFT_CONTEXT\`, is a different cluster or cannot be reached | refuses likewise |
-| either is the same cluster under a second address, judging by its id, its brokers, and the ids and leader epochs of its topics | runs |
-| \`127.0.0.1:9092\` is closed, is not Kafka, needs TLS or SASL, or is silent for 5 seconds | runs |
-
-The \`schema\` commands compare \`SCHEMA_REGISTRY_URL\` in the same way with
-\`http://127.0.0.1:8081\` and the context's registry.
+If \`KAFKA_BROKERS\` has chosen the cluster, a command that [changes something](../command-line.md#commands-that-change-something) compares it with the
+current context, or with that of \`LOGRAFT_CONTEXT\`. If they share no address, it refuses with exit code 2, and names both. The \`schema\` commands compare
+\`SCHEMA_REGISTRY_URL\` with the context's registry in the same way.
 
 \`lograft run\` adds the addresses of its cluster to \`LOGRAFT_RUN_ADDRESSES\`, and addresses in that list are used without a check. A script under it
 can still point \`KAFKA_BROKERS\` at a different cluster.

@@ -84,8 +84,7 @@ export async function withClientOptions(
 async function announceCluster(choice: ClusterChoice, bootstrap: string): Promise<void> {
   if (choice.by === 'KAFKA_BROKERS') {
     const { refuseAmbiguous } = await import('./contexts/ambiguity.ts')
-    const { clusterTargets } = await import('./contexts/target-kinds.ts')
-    await refuseAmbiguous(clusterTargets(), process.env)
+    refuseAmbiguous('KAFKA_BROKERS', process.env)
     printMessage(`lograft: using ${describeChoice(choice)}`)
   } else if ('context' in choice && choice.bootstrap === undefined)
     printMessage(`lograft: using ${bootstrap} (context ${choice.context})`)

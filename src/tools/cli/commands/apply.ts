@@ -86,7 +86,7 @@ async function registryFor(
     )
   })
   if (flags.changes !== undefined && flags.registry === undefined)
-    await announceRegistry(chooseCluster(flags, process.env), address)
+    announceRegistry(chooseCluster(flags, process.env), address)
   return registry
 }
 

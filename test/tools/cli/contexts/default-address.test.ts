@@ -28,38 +28,6 @@ async function outputOf(t: Test, clusters: readonly string[], script: string): P
 
 const withoutVariables = 'unset KAFKA_BROKERS SCHEMA_REGISTRY_URL LOGRAFT_RUN_ADDRESSES'
 
-t.test(
-  'with a second cluster at the default address, a variable alone changes nothing',
-  { skip },
-  async (t) => {
-    const lines = await outputOf(
-      t,
-      ['--port 9092 --http-port 8081', '--port 7000 --topic first --topic second'],
-      // A registry loads at its first request, which on a busy machine takes longer than a probe waits.
-      `for url in http://127.0.0.1:8081 $SCHEMA_REGISTRY_URL; do lograft schema list --registry $url; done >/dev/null 2>&1
-      lograft topic delete first
-      unset LOGRAFT_RUN_ADDRESSES
-      lograft topic delete second
-      lograft schema delete second-value
-      lograft topic list --json
-      lograft context create shared -b "$KAFKA_BROKERS"
-      lograft --context shared topic delete second`,
-    )
-    t.match(lines, [
-      'lograft: using 127.0.0.1:7000 (KAFKA_BROKERS)',
-      'topic first deleted',
-      'KAFKA_BROKERS names 127.0.0.1:7000, but the default, 127.0.0.1:9092, is a different cluster',
-      'exit 2',
-      'the default, http://127.0.0.1:8081, is a different registry',
-      'exit 2',
-      '"topic":"second"',
-      'context shared created',
-      'lograft: using 127.0.0.1:7000 (context shared)',
-      'topic second deleted',
-    ])
-  },
-)
-
 t.test('commands find the registry of the cluster at the default address', { skip }, async (t) => {
   const lines = await outputOf(
     t,
