@@ -11,6 +11,7 @@ import { isCalendarDay, parseTime, parseTimeOrAge } from '../../base/times.ts'
 import { parseAmount, parseDuration, type Unit, unitAdvice } from '../../base/units.ts'
 import type { HostPort } from '../../config/listeners.ts'
 import { plainValues } from '../../config/plain-values.ts'
+import type { TrimPosition } from '../../operations/trim/trim-topic.ts'
 import { nameRule, parseSeriesLabel } from '../../protocol/snapshot-series.ts'
 import { brokersPerHostMax } from '../supervisor/layout.ts'
 import { CommandError } from './errors.ts'
@@ -244,8 +245,6 @@ export function parsePosition(text: string): Position {
 }
 
 /** A position, or the oldest `percent` of each partition's offsets. */
-export type TrimPosition = Position | { readonly percent: number }
-
 export function parseTrimPosition(text: string): TrimPosition {
   if (!text.endsWith('%')) return parsePosition(text)
   const percent = Number.parseFloat(text)

@@ -5,11 +5,10 @@
  * consumers see, and that deleting records lets the partition commit again.
  */
 import t from 'tap'
-import type { Client } from '../../../client/client.ts'
-import { Cluster, settingsOf } from '../../../client/internal.ts'
+import type { Client, TopicMetadata } from '../../../client/client.ts'
 import { groupsTopicName } from '../../../src/broker/partitions/internal-topics.ts'
 import { isAheadOfManifest, uploadedEnd } from '../../../src/log/state/manifest.ts'
-import { planTrims } from '../../../src/tools/cli/commands/topic-trim.ts'
+import { planTrim } from '../../../src/operations/trim/trim-topic.ts'
 import { low, record, Scene } from './full-disk-scene.ts'
 
 const orders = { topic: 'orders', partition: 0 }
@@ -270,8 +269,10 @@ t.test('`topic empty` plans to delete what a read-only leader knows to be commit
   Scene.run(async (scene) => {
     await fallBehind(scene)
     await killLeaderAtCommit(scene)
-    const connections = new Cluster(settingsOf(scene.cluster.clientOptions()))
-    t.same(await planTrims(connections, [orders], 'end'), [{ ...orders, from: 0, to: 50, end: 50 }])
-    connections.close()
+    const { trims } = await scene.cluster.withClient(async (client) => {
+      const [topic] = await client.admin().describeTopics(['orders'])
+      return await planTrim(client.admin(), topic as TopicMetadata, { before: 'end' })
+    })
+    t.match(trims, [{ ...orders, from: 0, to: 50, end: 50 }])
   }),
 )

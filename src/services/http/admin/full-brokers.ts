@@ -3,23 +3,20 @@
  * requesting user is allowed to describe.
  */
 
-import {
-  type Admin,
-  type Client,
-  KafkaError,
-  type LogDir,
-  type TopicMetadata,
-} from '../../../../client/client.ts'
+import type { Admin, Client, LogDir, TopicMetadata } from '../../../../client/client.ts'
 import { hasSnapshotPolicy } from '../../../base/cleanup-policy.ts'
 import { groupBy } from '../../../base/maps.ts'
 import { sumOf } from '../../../base/sum.ts'
 import { table } from '../../../config/table.ts'
+import { nullIfRefused } from '../../../operations/errors.ts'
 import type { TopicConfigs } from '../../../operations/retention/preview.ts'
 import { hasNamedHolders } from '../../../operations/retention/preview.ts'
 import { isSnapshotsTopic, topicOfSnapshots } from '../../../protocol/snapshot-format.ts'
 import { seriesLabel } from '../../../protocol/snapshot-series.ts'
 import { adviseOnDisk, adviseOnSharedTopic, type SpaceAdvice, type TopicOnDisk } from './space-advice.ts'
 import { reportedNeedsOf, spaceNeedsOf } from './space-needs.ts'
+
+export { nullIfRefused }
 
 export interface FullBroker {
   readonly nodeId: number
@@ -139,14 +136,4 @@ async function inspect(
   const snapshotOffset = series?.[0]?.snapshots.at(-1)?.offset ?? null
   const holders = series !== null && hasNamedHolders(series) ? series.map(seriesLabel) : []
   return { name, isInternal, snapshotsOf, configs, largest: described?.[0] ?? null, snapshotOffset, holders }
-}
-
-/** Resolves with null if a request is refused or gets no response. */
-export async function nullIfRefused<Result>(response: Promise<Result>): Promise<Result | null> {
-  try {
-    return await response
-  } catch (error) {
-    if (error instanceof KafkaError) return null
-    throw error
-  }
 }

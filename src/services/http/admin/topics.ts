@@ -1,18 +1,19 @@
 /** /api/topics: topics, their partitions and configs. */
 import type { FastifyInstance } from 'fastify'
-import type { TopicMetadata } from '../../../../client/client.ts'
+import { KafkaError, type TopicMetadata } from '../../../../client/client.ts'
 import type { BrokerStatus } from '../../../broker/status.ts'
 import { plainValues } from '../../../config/plain-values.ts'
 import { table, topicSettingDefaults } from '../../../config/table.ts'
 import { growthWarning } from '../../../operations/add-partitions.ts'
+import { executeTrim, planTrim } from '../../../operations/trim/trim-topic.ts'
 import { onTopic } from '../../../protocol/acl.ts'
+import { schemasTopicName } from '../../../protocol/schemas-topic.ts'
 import { callerOf, type HttpCaller } from '../access/caller.ts'
 import { needsTopic } from '../access/route-access.ts'
 import type { HttpContext } from '../context.ts'
 import { topicApi } from '../operations/topics.ts'
 import { HttpProblem } from '../problem.ts'
 import { serve } from '../serve.ts'
-import { emptyTopic, refuseInternal } from './empty-topic.ts'
 import { readerOf, topicMetadataOf } from './leaders.ts'
 import { pageByName } from './paging.ts'
 import { offsetsOf, remoteSizeOf } from './topic-offsets.ts'
@@ -39,7 +40,18 @@ export function withCleanupPolicies<Listed extends Pick<TopicMetadata, 'name' | 
   })
 }
 
-export function topicRoutes(app: FastifyInstance, { reports, status, clock }: HttpContext): void {
+/** @throws HttpProblem 409 for a topic that the brokers or the schema registry maintain */
+function refuseInternal({ name, isInternal }: TopicMetadata): void {
+  if (isInternal || name === schemasTopicName)
+    throw new HttpProblem(
+      409,
+      'Internal topic',
+      `topic '${name}' is maintained by the brokers`,
+      'POLICY_VIOLATION',
+    )
+}
+
+export function topicRoutes(app: FastifyInstance, { reports, status }: HttpContext): void {
   serve(app, topicApi['GET /api/topics'], 'per resource', async (request) => {
     const topics = await readerOf(request).listTopics({ internal: true })
     const { items, next } = pageByName(topics.map(topicListing), ({ name }) => name, request.query)
@@ -89,7 +101,16 @@ export function topicRoutes(app: FastifyInstance, { reports, status, clock }: Ht
         'Topic not ready',
         `this broker does not know '${topic.name}' yet: try again`,
       )
-    return await emptyTopic({ client: callerOf(request).client, clock }, topic, policies)
+    refuseInternal(topic)
+    const plan = await planTrim(readerOf(request), topic, { before: 'end', policies }).catch(throwUnavailable)
+    const starts = await executeTrim(callerOf(request).client.admin(), plan)
+    return {
+      partitions: plan.trims.map(({ partition: index, to, kept }) => ({
+        index,
+        logStart: starts.get(index) ?? to,
+        kept,
+      })),
+    }
   })
 
   serve(app, topicApi['PATCH /api/topics/:topic'], needsTopic('Alter'), async (request, reply) => {
@@ -130,4 +151,10 @@ export function topicRoutes(app: FastifyInstance, { reports, status, clock }: Ht
       return reply.code(204).send()
     },
   )
+}
+
+/** The status of a timeout would say that the outcome is unknown. */
+function throwUnavailable(error: unknown): never {
+  if (!(error instanceof KafkaError) || error.code !== 'REQUEST_TIMED_OUT') throw error
+  throw new KafkaError('LEADER_NOT_AVAILABLE', `nothing was deleted: ${error.message}`)
 }

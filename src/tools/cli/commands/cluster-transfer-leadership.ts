@@ -2,8 +2,8 @@
 
 import type { Admin, LeaderTransfer } from '../../../../client/client.ts'
 import { partitionName, planTransfers, type TransferPlan } from '../../../../client/internal.ts'
+import { nullIfRefused } from '../../../operations/errors.ts'
 import type { BrokerVitals } from '../../../protocol/apis/describe-vitals.ts'
-import { nullIfRefused } from '../../../services/http/admin/full-brokers.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { count } from '../format.ts'
 import { print, printJson, printMessage, printTable } from '../terminal.ts'

@@ -1,21 +1,18 @@
 /** Tells the user of `topic trim` and `topic empty` when the deletion does not help a broker whose disk is full. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Admin, TopicPartition } from '../../../../client/client.ts'
-import { inspectDisk, nullIfRefused } from '../../../services/http/admin/full-brokers.ts'
+import type { Admin } from '../../../../client/client.ts'
+import { nullIfRefused } from '../../../operations/errors.ts'
+import type { Trim } from '../../../operations/trim/trim-topic.ts'
+import { inspectDisk } from '../../../services/http/admin/full-brokers.ts'
 import { adviseOnDisk, withheldCopyWarning } from '../../../services/http/admin/space-advice.ts'
 import { copyableOffset } from '../../../services/http/admin/space-needs.ts'
 import { printWarning } from '../terminal.ts'
-
-export interface PlacedTrim extends TopicPartition {
-  readonly to: number
-  readonly replicas: readonly number[]
-}
 
 const waitSeconds = 5
 const pollsPerSecond = 4
 
 /** The brokers of these partitions that are out of space; none if the cluster does not say, or the user may not know. */
-export async function fullBrokersOf(admin: Admin, trims: readonly PlacedTrim[]): Promise<number[]> {
+export async function fullBrokersOf(admin: Admin, trims: readonly Trim[]): Promise<number[]> {
   const { brokers = [] } = (await nullIfRefused(admin.describeBalancer())) ?? {}
   return brokers
     .filter(
@@ -25,11 +22,7 @@ export async function fullBrokersOf(admin: Admin, trims: readonly PlacedTrim[]):
 }
 
 /** Warns of the trims that end in a segment which the full broker is unlikely to be able to copy. */
-export async function warnOfFutileTrims(
-  admin: Admin,
-  nodeId: number,
-  trims: readonly PlacedTrim[],
-): Promise<void> {
+export async function warnOfFutileTrims(admin: Admin, nodeId: number, trims: readonly Trim[]): Promise<void> {
   const disk = await inspectDisk(admin, nodeId)
   if (disk === null) return
   const hosted = trims.filter(({ replicas }) => replicas.includes(nodeId))
@@ -50,7 +43,7 @@ export async function warnOfFutileTrims(
 }
 
 /** Gives the brokers time to free the space, and warns of those that stay full. */
-export async function warnIfStillFull(admin: Admin, trims: readonly PlacedTrim[]): Promise<void> {
+export async function warnIfStillFull(admin: Admin, trims: readonly Trim[]): Promise<void> {
   let full = await fullBrokersOf(admin, trims)
   for (let polls = 0; full.length > 0 && polls < waitSeconds * pollsPerSecond; polls++) {
     await sleep(1000 / pollsPerSecond)

@@ -1,6 +1,6 @@
 /** Asks before a topic is emptied, or says why its cleanup policy forbids that. */
 import type { ComponentChildren } from 'preact'
-import { emptyingObstacle } from '../../../http/operations/emptying-obstacle.ts'
+import { emptyingObstacle } from '../../../../operations/trim/obstacle.ts'
 import { useRoute } from '../../api/call.ts'
 import { DeleteDialog } from '../../ui/delete-button.tsx'
 import { Dialog } from '../../ui/dialog.tsx'

@@ -1,7 +1,7 @@
 /**
  * Finds the partitions whose leader cannot report an end offset. That happens when the leader cannot write, for example
- * because its disk is full, and so cannot learn how far the log is committed. The commands `topic trim` and `topic
- * empty` must not wait for such a leader, because the leader may need these very commands to free disk space.
+ * because its disk is full, and so cannot learn how far the log is committed. A trim must not wait for such a
+ * leader, which may need this very trim to free disk space.
  */
 import { KafkaError, type TopicPartition } from '../../../client/client.ts'
 import {
@@ -12,7 +12,7 @@ import {
   specialTimestamps,
   withRoutes,
 } from '../../../client/internal.ts'
-import { nullIfRefused } from '../../services/http/admin/full-brokers.ts'
+import { nullIfRefused } from '../errors.ts'
 
 /**
  * The high watermark and the last stable offset as far as a read-only leader knows them. The true values may be higher.
