@@ -5,8 +5,8 @@ import { KafkaError } from '../../../client/client.ts'
 import { isError, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { TaskFailed } from '../../io/workers.ts'
+import { RecordFault } from '../notation/record-fault.ts'
 import { type ProblemBody, problemDocument, problemMediaType } from './problem-document.ts'
-import { RecordFault } from './records/record-fault.ts'
 
 /** A route throws this error to send an error response. */
 export class HttpProblem extends Error {

@@ -1,10 +1,10 @@
 /** `consume --search` and `--filter`, which match the same records as in the console. */
 import { type ConsumerRecord, RegistryFailed } from '../../../client/client.ts'
 import { framingOf, schemaHeaderOf } from '../../../client/internal.ts'
-import { type FilterTerm, parseFilter } from '../../services/http/records/field-filter.ts'
-import { RecordFault } from '../../services/http/records/record-fault.ts'
-import { RecordRenderer } from '../../services/http/records/worker/render.ts'
+import { type FilterTerm, parseFilter } from '../../services/notation/field-filter.ts'
 import type { Part } from '../../services/notation/members.ts'
+import { RecordFault } from '../../services/notation/record-fault.ts'
+import { RecordRenderer } from '../../services/notation/render-record.ts'
 import { CommandError, NoRegistry, UsageError } from './errors.ts'
 import { count } from './format.ts'
 import type { RecordDecoder } from './record-decoder.ts'

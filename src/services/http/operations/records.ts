@@ -18,9 +18,7 @@ import {
 const encodings = ['text', 'base64', 'json'] as const
 export type Encoding = (typeof encodings)[number]
 const readEncodings = [...encodings, 'hex', 'integer', 'schema', 'auto'] as const
-export type ReadEncoding = (typeof readEncodings)[number]
 const searchScopes = ['all', 'key', 'value', 'headers'] as const
-export type SearchScope = (typeof searchScopes)[number]
 
 function encodingParameters<const Value extends string>(values: readonly Value[], description: string) {
   const override = Type.Optional(oneOfStrings(values, { description: 'overrides `encoding`' }))
@@ -203,7 +201,6 @@ const FieldDetails = Type.Object({
   error: Type.Optional(Type.String({ description: 'why it could not be decoded as requested' })),
   mismatch: Type.Optional(Type.String({ description: "why it does not match the topic's schema" })),
 })
-export type FieldDetails = Static<typeof FieldDetails>
 
 const orNull = <Schema extends TSchema>(schema: Schema) => Type.Union([schema, Type.Null()])
 

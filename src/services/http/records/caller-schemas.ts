@@ -1,5 +1,6 @@
 /** The registered schemas with which one caller may decode and serialize the records of one topic. */
 import { messageOf } from '../../../base/errors.ts'
+import type { SchemaName, TopicSubjects } from '../../notation/read-format.ts'
 import { encryptionRuleOf } from '../../registry/contract.ts'
 import { RegistryError } from '../../registry/errors.ts'
 import { sourceOf } from '../../registry/references.ts'
@@ -10,7 +11,7 @@ import type { HttpCaller } from '../access/caller.ts'
 import type { HttpContext } from '../context.ts'
 import { HttpProblem } from '../problem.ts'
 import { mayDecodeWith, mayReadSubject } from '../registry/subject-access.ts'
-import type { SchemaName, TopicSubjects, UsableSchema } from './scan-results.ts'
+import type { UsableSchema } from './scan-results.ts'
 
 /** The message is the same for a schema that does not exist and for one that the caller may not read. */
 const unusable = (what: string): string => `${what} is not registered, or you may not read it`

@@ -1,25 +1,8 @@
 /** What the event loop and the worker thread exchange to turn batches into JSON. */
 import type { AbortedTransaction } from '../../../../client/internal.ts'
 import type { MarkedRange } from '../../../protocol/replay-marks.ts'
+import type { RecordFormat, SchemaName, TopicSubjects } from '../../notation/read-format.ts'
 import type { SchemaSource } from '../../registry/value-codec.ts'
-import type { ReadEncoding, SearchScope } from '../operations/records.ts'
-import type { FilterTerm } from './field-filter.ts'
-
-/** How records are filtered and written. */
-export interface RecordFormat {
-  readonly key: ReadEncoding
-  readonly value: ReadEncoding
-  readonly header: ReadEncoding
-  readonly details: boolean
-  readonly maxValueBytes: number | undefined
-  /** The text to search for, in lower case. */
-  readonly search: string | undefined
-  readonly searchIn: SearchScope
-  readonly filter: readonly FilterTerm[]
-  readonly checkSchema: boolean
-  /** Adds the member `leaderEpoch`, by which a replay recognizes an original. */
-  readonly withLeaderEpoch?: boolean | undefined
-}
 
 export interface UsableSchema {
   readonly id: number
@@ -27,21 +10,6 @@ export interface UsableSchema {
   readonly fingerprint: string
   readonly source: SchemaSource
 }
-
-/** How a record names its schema. Keys and values may belong to different contexts of the registry. */
-export type SchemaName = `${'key' | 'value'} ${number}` | `guid ${string}`
-
-export const schemaNameOf = (side: 'key' | 'value', idOrGuid: number | string): SchemaName =>
-  typeof idOrGuid === 'string' ? `guid ${idOrGuid}` : `${side} ${idOrGuid}`
-
-export interface TopicSubject {
-  readonly name: string
-  /** Those of the task's schemas that are versions of the subject. */
-  readonly schemas: readonly SchemaName[]
-}
-
-/** The subjects with which keys and values are compared. */
-export type TopicSubjects = Partial<Record<'key' | 'value', TopicSubject>>
 
 /** The records of `bytes` from offset `from` to before `to`. */
 export interface ScanRange {

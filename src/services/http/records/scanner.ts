@@ -1,10 +1,11 @@
 /** Scans batches on the worker thread, with the schemas that the caller may use. */
 import type { CancellationScope, TopicMarks } from '../../../../client/internal.ts'
 import type { Workers } from '../../../io/workers.ts'
+import type { RecordFormat, SchemaName, TopicSubjects } from '../../notation/read-format.ts'
 import type { CallerSchemas } from './caller-schemas.ts'
 import type { Order } from './positions.ts'
 import { recordProgram } from './record-program.ts'
-import type { RecordFormat, ScannedRange, ScanRange, SchemaName, TopicSubjects } from './scan-results.ts'
+import type { ScannedRange, ScanRange } from './scan-results.ts'
 
 const recentMax = 50
 /** After this wait, records are returned unchecked, so that they stay readable during an outage of the registry. */

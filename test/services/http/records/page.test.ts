@@ -6,9 +6,10 @@ import { BatchBuilder } from '../../../../src/records/records.ts'
 import type { FetchPart, TopicReader } from '../../../../src/services/gateway/topic-reader.ts'
 import { readPage } from '../../../../src/services/http/records/page.ts'
 import { Positions } from '../../../../src/services/http/records/positions.ts'
-import type { RecordFormat, ScanRange } from '../../../../src/services/http/records/scan-results.ts'
+import type { ScanRange } from '../../../../src/services/http/records/scan-results.ts'
 import type { Scanner } from '../../../../src/services/http/records/scanner.ts'
 import { scan } from '../../../../src/services/http/records/worker/scan.ts'
+import type { RecordFormat } from '../../../../src/services/notation/read-format.ts'
 import { SeededRandom } from '../../../../src/testkit/world/seeded-random.ts'
 
 const texts = { key: 'text', value: 'text', header: 'text' } as const

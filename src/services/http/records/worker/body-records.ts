@@ -1,9 +1,9 @@
 /** Splits a JSON or NDJSON body into its records, and finds their lines for error messages. */
 
 import { messageOf } from '../../../../base/errors.ts'
+import { RecordFault } from '../../../notation/record-fault.ts'
 import { RecordLines, splitRecords } from '../../../notation/split-records.ts'
 import { InvalidJson, type JsonSpan } from '../../../registry/json-span.ts'
-import { RecordFault } from '../record-fault.ts'
 
 const recordsMax = 10_000
 

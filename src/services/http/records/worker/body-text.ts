@@ -1,7 +1,7 @@
 /** Decodes a request body without ever replacing a character. */
 import { TextDecoder } from 'node:util'
 import { encodingOf } from '../../../../io/text-encoding.ts'
-import { RecordFault } from '../record-fault.ts'
+import { RecordFault } from '../../../notation/record-fault.ts'
 
 /** A byte-order mark or UTF-16 overrides `charset`. @throws RecordFault 400, or 415 for an unknown charset */
 export function bodyText(bytes: Buffer, charset = 'utf-8'): string {

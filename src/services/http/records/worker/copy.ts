@@ -14,7 +14,7 @@ import { schemasTopicName } from '../../../../protocol/schemas-topic.ts'
 import type { ProduceRules } from '../../../../records/produce-rules.ts'
 import { BatchBuilder, type RecordContent } from '../../../../records/records.ts'
 import type { KnownTopic } from '../../../gateway/gateway.ts'
-import { RecordFault } from '../record-fault.ts'
+import { RecordFault } from '../../../notation/record-fault.ts'
 import type { Encoded } from './encode.ts'
 
 /** The records are JSON, as they are read with encoding=base64. */

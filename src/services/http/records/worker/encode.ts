@@ -7,6 +7,7 @@ import { type DelayOptions, partitionOfKey, withDelay } from '../../../../../cli
 import type { ProduceRules } from '../../../../records/produce-rules.ts'
 import { BatchBuilder, type RecordContent } from '../../../../records/records.ts'
 import { validateRecords } from '../../../../records/validate.ts'
+import { depthMax } from '../../../notation/json-depth.ts'
 import { InvalidRecord } from '../../../notation/members.ts'
 import {
   type ContentDefaults,
@@ -15,15 +16,15 @@ import {
   parseJsonRecord,
   serializeContent,
 } from '../../../notation/parse-record.ts'
+import { type SchemaName, schemaNameOf } from '../../../notation/read-format.ts'
+import { RecordFault } from '../../../notation/record-fault.ts'
 import { countListItems, type JsonSpan } from '../../../registry/json-span.ts'
 import { schemaIdOf, type ValueCodec } from '../../../registry/value-codec.ts'
 import type { Encoding } from '../../operations/records.ts'
-import { RecordFault } from '../record-fault.ts'
-import { type SchemaName, schemaNameOf, type UsableSchema } from '../scan-results.ts'
+import type { UsableSchema } from '../scan-results.ts'
 import { type BodyRecords, bodyRecords } from './body-records.ts'
 import { bodyText } from './body-text.ts'
 import { cachedCodec } from './codec-cache.ts'
-import { depthMax } from './json-depth.ts'
 
 export interface FieldOptions {
   readonly encoding: Encoding

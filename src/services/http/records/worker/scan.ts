@@ -5,10 +5,11 @@ import { ReplayMarks } from '../../../../protocol/replay-marks.ts'
 import * as batch from '../../../../records/batch.ts'
 import { type RecordView, readRecords } from '../../../../records/records.ts'
 import { batchPositions } from '../../../../records/scan.ts'
-import { RecordFault } from '../record-fault.ts'
-import type { ScannedRange, ScanOutcome, ScanRange, ScanTask, SchemaName } from '../scan-results.ts'
+import type { SchemaName } from '../../../notation/read-format.ts'
+import { RecordFault } from '../../../notation/record-fault.ts'
+import { type Decoder, RecordRenderer } from '../../../notation/render-record.ts'
+import type { ScannedRange, ScanOutcome, ScanRange, ScanTask } from '../scan-results.ts'
 import { cachedCodec } from './codec-cache.ts'
-import { type Decoder, RecordRenderer } from './render.ts'
 
 /** A task ends after this much, so that the tasks of other requests get their turn. */
 const jsonBytesMax = 2 * 1024 * 1024

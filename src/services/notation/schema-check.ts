@@ -1,9 +1,9 @@
 /** Compares keys and values with the subjects of their topic. */
-import { framingOf } from '../../../../../client/internal.ts'
-import { messageOf } from '../../../../base/errors.ts'
-import type { RecordView } from '../../../../records/records.ts'
-import type { ValueCodec } from '../../../registry/value-codec.ts'
-import { type SchemaName, schemaNameOf, type TopicSubjects } from '../scan-results.ts'
+import { framingOf } from '../../../client/internal.ts'
+import { messageOf } from '../../base/errors.ts'
+import type { RecordView } from '../../records/records.ts'
+import type { ValueCodec } from '../registry/value-codec.ts'
+import { type SchemaName, schemaNameOf, type TopicSubjects } from './read-format.ts'
 
 export class SchemaCheck {
   readonly #subjects: TopicSubjects

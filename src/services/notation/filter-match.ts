@@ -1,6 +1,6 @@
 /** Decides whether a record satisfies the terms of a filter. */
-import { parseWithBigints } from '../../../registry/json-text.ts'
-import type { FilterTerm, Operator } from '../field-filter.ts'
+import { parseWithBigints } from '../registry/json-text.ts'
+import type { FilterTerm, Operator } from './field-filter.ts'
 
 export interface DecodedText {
   readonly text: string

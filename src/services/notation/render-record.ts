@@ -4,16 +4,21 @@
  */
 import { isUtf8 } from 'node:buffer'
 import { StringDecoder } from 'node:string_decoder'
-import { deadLetterErrorOf, deadLetterOf, framingOf, hasOnlyHeaders } from '../../../../../client/internal.ts'
-import { messageOf } from '../../../../base/errors.ts'
-import type { RecordView } from '../../../../records/records.ts'
-import type { Part } from '../../../notation/members.ts'
-import { isCompact } from '../../../registry/json-span.ts'
-import type { ValueCodec } from '../../../registry/value-codec.ts'
-import type { FieldDetails, ReadEncoding } from '../../operations/records.ts'
-import { type RecordFormat, type SchemaName, schemaNameOf, type TopicSubjects } from '../scan-results.ts'
+import { deadLetterErrorOf, deadLetterOf, framingOf, hasOnlyHeaders } from '../../../client/internal.ts'
+import { messageOf } from '../../base/errors.ts'
+import type { RecordView } from '../../records/records.ts'
+import { isCompact } from '../registry/json-span.ts'
+import type { ValueCodec } from '../registry/value-codec.ts'
 import { matchesFilter, type Undecided } from './filter-match.ts'
 import { depthMax, isTooDeep } from './json-depth.ts'
+import type { Part } from './members.ts'
+import {
+  type ReadEncoding,
+  type RecordFormat,
+  type SchemaName,
+  schemaNameOf,
+  type TopicSubjects,
+} from './read-format.ts'
 import { SchemaCheck } from './schema-check.ts'
 
 export interface Decoder {
@@ -21,6 +26,17 @@ export interface Decoder {
   readonly schemaType: string
   /** The codec, or a string that says why there is none. */
   readonly codec: ValueCodec | string
+}
+
+/** The HTTP API declares and documents these members. */
+interface FieldDetails {
+  readonly encoding: Exclude<ReadEncoding, 'auto'>
+  readonly bytes: number
+  readonly schemaId?: number
+  readonly schemaType?: string
+  readonly truncated?: boolean
+  readonly error?: string
+  readonly mismatch?: string
 }
 
 /** `text` is JSON for the encodings json and schema. With json, `parsed` is its value. */
