@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto'
 import t from 'tap'
 import { type Client, RejectRecord } from '../../../client/client.ts'
-import { planDismissal } from '../../../src/tools/cli/dead-letters/dismissal.ts'
+import { planDismissal } from '../../../src/operations/dead-letters/dismissal.ts'
 import { contentsOf } from '../../support/dead-letters.ts'
 import { clientFor, clusterFor } from '../../testkit/embedded/fixture.ts'
 import { command } from '../../tools/cli/dead-letters/command.ts'

@@ -1,18 +1,23 @@
 /** `lograft dead-letter` */
 import type { Client } from '../../../../client/client.ts'
 import { deadLetterErrorOf, hasOnlyHeaders, Originals } from '../../../../client/internal.ts'
-import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
-import { planDismissal } from '../dead-letters/dismissal.ts'
-import { Marker } from '../dead-letters/marker.ts'
-import { planReplay, type ReplayOptions, type ReplayPlan, replay } from '../dead-letters/replay.ts'
+import { planDismissal } from '../../../operations/dead-letters/dismissal.ts'
+import { Marker } from '../../../operations/dead-letters/marker.ts'
+import {
+  planReplay,
+  type ReplayOptions,
+  type ReplayPlan,
+  replay,
+} from '../../../operations/dead-letters/replay.ts'
 import {
   placeOf,
   readSelection,
   replayRefusal,
   type Selected,
   type SelectionFlags,
-} from '../dead-letters/selection.ts'
-import type { ReplayOutcome } from '../dead-letters/sender.ts'
+} from '../../../operations/dead-letters/selection.ts'
+import type { ReplayOutcome } from '../../../operations/dead-letters/sender.ts'
+import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
 import { CommandError } from '../errors.ts'
 import { count, visibleJson } from '../format.ts'
 import { storedRecordToJson } from '../record-format.ts'
@@ -178,7 +183,7 @@ async function replayAndPrint(client: Client, plan: ReplayPlan, flags: ClientFla
   const signal = interruptSignal()
   let replayed = 0
   let attempted = 0
-  for await (const outcomes of replay(client, plan, signal)) {
+  for await (const outcomes of replay(client, plan, signal, printMessage)) {
     attempted += outcomes.length
     replayed += outcomes.filter(({ state }) => state === 'replayed').length
     await print(outcomes.map(flags.json === true ? outcomeJson : outcomeText))

@@ -10,14 +10,13 @@ import type {
   TopicPartition,
 } from '../../../../client/client.ts'
 import { groupByTopic, partitionName, partitionsOf } from '../../../../client/internal.ts'
+import { describeLag, totalLags } from '../../../operations/group-lag.ts'
 import { type ConfirmFlags, confirmOnCluster, willAsk } from '../confirm.ts'
 import { deleteEach } from '../delete-each.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { count, dashIfUnknown, named, nullIfUnknown } from '../format.ts'
 import { jobsOf, printJobs } from '../group-jobs.ts'
-import { totalLags } from '../group-lags.ts'
 import type { TopicSelection } from '../option-values.ts'
-import { lagWarnings, overtakingOf, withLogStarts } from '../overtaken-group.ts'
 import { print, printJson, printTable, printWarning } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
@@ -26,25 +25,32 @@ interface ListFlags extends ClientFlags {
   readonly lag?: boolean
 }
 
+const lagWaitMs = 5_000
 const lagMarks = { none: '-', unknown: '?' }
 
 export function runGroupList(flags: ListFlags): Promise<void> {
   return withClient(flags, async (client) => {
     const groups = await client.admin().listGroups(flags.type === undefined ? {} : { types: [flags.type] })
     const hasLag = flags.lag ?? (process.stdout.isTTY && flags.json !== true)
-    const lags = await totalLags(client, hasLag ? groups : [], flags.lag === true)
+    // Lags that no flag has asked for must not delay the list for long.
+    const limit = flags.lag === true ? {} : { signal: AbortSignal.timeout(lagWaitMs) }
+    const found = await totalLags(client.admin(limit), hasLag ? groups : [])
+    const failures = found.filter((lag) => typeof lag === 'object')
+    const cause =
+      failures[0]?.code === 'ABORTED' ? 'it took too long; --lag waits for it' : failures[0]?.message
+    if (cause !== undefined)
+      printWarning(`the lag of ${count(failures.length, 'group')} is unknown: ${cause}`)
+    const lags = found.map((lag) => (typeof lag === 'object' ? 'unknown' : lag))
     if (flags.json === true) {
-      for (const { groupId: group, ...rest } of groups) {
-        const lag = lags.get(group)
-        await printJson({ group, ...rest, lag: typeof lag === 'string' ? null : lag })
-      }
+      for (const [at, { groupId: group, ...rest }] of groups.entries())
+        await printJson({ group, ...rest, lag: typeof lags[at] === 'string' ? null : lags[at] })
       return
     }
     if (groups.length === 0) return print('no groups')
     return printTable(
       ['GROUP', 'STATE', 'PROTOCOL', 'TYPE', ...(hasLag ? ['LAG'] : [])],
-      groups.map(({ groupId, state, protocolType, type }) => {
-        const lag = lags.get(groupId)
+      groups.map(({ groupId, state, protocolType, type }, at) => {
+        const lag = lags[at]
         const row = [groupId, state, protocolType || '-', type]
         return lag === undefined ? row : [...row, typeof lag === 'string' ? lagMarks[lag] : lag]
       }),
@@ -60,18 +66,14 @@ export function runGroupDescribe(
     const admin = client.admin()
     const group = await admin.describeGroup(groupId)
     const hasJobs = flags.jobs ?? (group.type === 'share' && process.stdout.isTTY && flags.json !== true)
-    const [offsets, jobs] = await Promise.all([
-      admin.groupOffsets(group).then((rows) => withLogStarts(admin, rows)),
+    const [{ partitions: offsets, warnings }, jobs] = await Promise.all([
+      describeLag(admin, group),
       hasJobs ? jobsOf(admin, group, flags.jobs === true) : undefined,
     ])
-    const isShare = group.type === 'share'
-    for (const warning of lagWarnings(offsets, isShare)) printWarning(warning)
+    for (const warning of warnings) printWarning(warning)
     if (flags.json === true) {
       const { groupId: name, members, ...rest } = group
-      const partitions = offsets.map((row) => ({
-        ...toJson(row),
-        overtaken: isShare ? undefined : overtakingOf(row),
-      }))
+      const partitions = offsets.map((row) => ({ ...toJson(row), overtaken: row.overtaken }))
       return printJson({ group: name, ...rest, members, partitions, jobs })
     }
     const assignor = group.protocol === '' ? '' : `, ${group.protocol}`

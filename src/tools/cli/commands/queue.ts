@@ -1,6 +1,6 @@
 /** `lograft queue ...` */
 import type { Admin, KafkaError, QueueDescription, QueueListing } from '../../../../client/client.ts'
-import { asKafkaError, throwErrors } from '../../../../client/internal.ts'
+import { asKafkaError, mapConcurrently, throwErrors } from '../../../../client/internal.ts'
 import { jobStates } from '../../../protocol/apis/describe-jobs.ts'
 import { type ConfirmFlags, confirmOnCluster, willAsk } from '../confirm.ts'
 import { byteSize, count, duration, named } from '../format.ts'
@@ -36,20 +36,13 @@ export function runQueueCreate(name: string, flags: CreateFlags): Promise<void> 
   })
 }
 
-/** How many queues are described concurrently. Each description takes several requests and reads the queue's log. */
-const describedAtOnce = 10
-
 export function runQueueList(flags: ClientFlags): Promise<void> {
   return withClient(flags, async (client) => {
     const admin = client.admin()
-    const listed = await admin.listQueues()
-    const queues: (QueueListing & Partial<QueueDescription>)[] = []
-    for (let at = 0; at < listed.length; at += describedAtOnce) {
-      const some = listed.slice(at, at + describedAtOnce)
-      queues.push(
-        ...(await Promise.all(some.map(async (queue) => (await tryDescribe(admin, queue.name)) ?? queue))),
-      )
-    }
+    const queues: (QueueListing & Partial<QueueDescription>)[] = await mapConcurrently(
+      await admin.listQueues(),
+      async (queue) => (await tryDescribe(admin, queue.name)) ?? queue,
+    )
     if (flags.json === true) {
       for (const { name, ...rest } of queues) await printJson({ queue: name, ...rest })
       return

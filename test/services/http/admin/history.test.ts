@@ -9,11 +9,11 @@ import t from 'tap'
 import { RejectRecord } from '../../../../client/client.ts'
 import { ConnectionSocket } from '../../../../src/io/connection-socket.ts'
 import { loadLazyModules } from '../../../../src/io/lazy-module.ts'
+import { totalLags } from '../../../../src/operations/group-lag.ts'
 import type { ResponseFrom } from '../../../../src/services/http/operations/all.ts'
 import { SeededRandom } from '../../../../src/testkit/world/seeded-random.ts'
 import { SimNet } from '../../../../src/testkit/world/sim-net.ts'
 import { VirtualClock } from '../../../../src/testkit/world/virtual-clock.ts'
-import { totalLags } from '../../../../src/tools/cli/group-lags.ts'
 import { Machine } from '../../../support/machine.ts'
 import type { SettingValues } from '../../../support/settings.ts'
 import { SimulatedCluster } from '../../../support/simulated-cluster.ts'
@@ -264,9 +264,9 @@ t.test('every total lag counts the records of a partition without an offset', (t
         .producer()
         .sendAll([3, 3, 3].map((partition) => ({ topic: 'jobs', partition, value: 'x' })))
       await admin.deleteRecords([{ topic: 'jobs', partition: 3, before: 1 }])
-      return await totalLags(client, await admin.listGroups(), true)
+      return await totalLags(admin, await admin.listGroups())
     })
-    t.strictSame(Object.fromEntries(inList), { classic: 6, share: 6 })
+    t.strictSame(inList, [6, 6])
     t.match(await statsOf(cluster), { lag: 12 })
     for (const path of ['/api/stats/groups', '/api/topics/jobs/consumers'])
       t.match(await get(cluster, path), { items: [{ lag: 6 }, { lag: 6 }] }, path)

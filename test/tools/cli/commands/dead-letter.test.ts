@@ -2,9 +2,9 @@
 // @slow runs commands in processes of their own
 import t, { type Test } from 'tap'
 import { Client, RejectRecord } from '../../../../client/client.ts'
+import { planReplay, replay } from '../../../../src/operations/dead-letters/replay.ts'
 import { onTopic } from '../../../../src/protocol/acl.ts'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
-import { planReplay, replay } from '../../../../src/tools/cli/dead-letters/replay.ts'
 import { passwordOf, SecuredBrokers } from '../../../services/http/access/secured.ts'
 import { binaryContent, contentsOf, failureHeaders, sendAborted } from '../../../support/dead-letters.ts'
 import { kafkaJars } from '../../../support/java.ts'

@@ -1,11 +1,10 @@
 /** A replay reads its topic twice: first for a plan that the user can confirm, then to send what the plan covers. */
-import type { Client } from '../../../../client/client.ts'
-import { configOfEach, type TopicMarks } from '../../../../client/internal.ts'
-import { messageOf } from '../../../base/errors.ts'
-import { zeroUuid } from '../../../base/uuid.ts'
-import { CommandError } from '../errors.ts'
-import { marksExpiredBefore } from './mark-expiry.ts'
-import { Marker } from './marker.ts'
+import type { Client } from '../../../client/client.ts'
+import { configOfEach, type TopicMarks } from '../../../client/internal.ts'
+import { messageOf } from '../../base/errors.ts'
+import { zeroUuid } from '../../base/uuid.ts'
+import { OperationFailed } from '../errors.ts'
+import { Marker, marksExpiredBefore } from './marker.ts'
 import { filterMark, placeOf, readSelection, type SelectionFlags } from './selection.ts'
 import { type ReplayOutcome, Sender } from './sender.ts'
 
@@ -39,13 +38,13 @@ export interface ReplayPlan {
 
 const describe = async (client: Client, topic: string) => (await client.admin().describeTopics([topic]))[0]
 
-/** @throws CommandError when an origin or a destination is missing or hidden from the user, or a flag is needed */
+/** @throws OperationFailed when an origin or a destination is missing or hidden from the user, or a flag is needed */
 export async function planReplay(client: Client, topic: string, options: ReplayOptions): Promise<ReplayPlan> {
   const selection = { ...options, pending: options.again !== true }
   const topicId = (await describe(client, topic))?.topicId ?? zeroUuid
   for (const origin of selection.origin ?? [])
     await describe(client, origin).catch((error: unknown) => {
-      throw new CommandError(`nothing was replayed; check --origin: ${messageOf(error)}`)
+      throw new OperationFailed(`nothing was replayed; check --origin: ${messageOf(error)}`)
     })
   const destinations = new Map<string, Destination>()
   const lastOffsets = new Map<number, number>()
@@ -62,7 +61,7 @@ export async function planReplay(client: Client, topic: string, options: ReplayO
         continue
       }
       if (record.timestamp < expiredBefore)
-        throw new CommandError(
+        throw new OperationFailed(
           `nothing was replayed, because record ${placeOf(record)} may have been replayed before: this cluster forgets ` +
             'that after offsets.retention.minutes. Add --pending to send all records without a mark',
         )
@@ -84,7 +83,7 @@ async function refuseCompacted(client: Client, topics: readonly string[]): Promi
     .withCluster((cluster) => configOfEach(cluster, 'topic', topics, 'cleanup.policy'), 'describeConfigs')
   const compacted = topics.find((topic) => policies.get(topic)?.includes('compact'))
   if (compacted !== undefined)
-    throw new CommandError(
+    throw new OperationFailed(
       `nothing was replayed, because topic ${compacted} is compacted: a record would replace any newer value of its key. Add --overwrite to accept that`,
     )
 }
@@ -93,7 +92,7 @@ async function destinationOf(client: Client, topic: string, place: string): Prom
   try {
     return { partitionCount: (await describe(client, topic))?.partitions.length ?? 0, records: 0 }
   } catch (error) {
-    throw new CommandError(
+    throw new OperationFailed(
       `nothing was replayed, because record ${place} cannot go to ${topic}: ${messageOf(error)}; --origin selects other records`,
     )
   }
@@ -107,13 +106,16 @@ export async function* replay(
   client: Client,
   plan: ReplayPlan,
   signal: AbortSignal,
+  onWarning?: (warning: string) => void,
 ): AsyncGenerator<ReplayOutcome[]> {
   const { topic, topicId, selection, destinations, lastOffsets, marks } = plan
   const sender = new Sender(client, destinations, selection)
   const marker = new Marker(client, topic, selection)
   for await (const { selected, consumer } of readSelection(client, topic, selection, marks, signal)) {
     if ((await describe(client, topic))?.topicId !== topicId)
-      throw new CommandError(`the replay has stopped, because topic ${topic} was deleted and created again`)
+      throw new OperationFailed(
+        `the replay has stopped, because topic ${topic} was deleted and created again`,
+      )
     const planned = selected.filter(
       ({ record }) => record.offset <= (lastOffsets.get(record.partition) ?? -1),
     )
@@ -133,12 +135,8 @@ export async function* replay(
     try {
       yield outcomes
     } finally {
-      const replayed = admitted.filter((_, at) => outcomes[at]?.state === 'replayed')
-      await marker.add(
-        topicId,
-        first.partition,
-        replayed.map(({ range }) => range),
-      )
+      const replayed = admitted.flatMap(({ range }, at) => (outcomes[at]?.state === 'replayed' ? range : []))
+      await marker.add(topicId, first.partition, replayed, onWarning)
     }
     const failed = outcomes.find(({ state }) => state === 'failed')
     await commit(failed?.record.offset ?? last.offset + 1)

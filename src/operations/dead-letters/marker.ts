@@ -2,11 +2,17 @@
  * The marks of one command. A selection of pending records depends on them, so a failure ends the command. With --again
  * or --resume-as, a failure only ends the marking.
  */
-import type { Admin, Client } from '../../../../client/client.ts'
-import { addMarks, asKafkaError, readMarks, type TopicMarks } from '../../../../client/internal.ts'
-import { type MarkedRange, replayGroupOf } from '../../../protocol/replay-marks.ts'
-import { CommandError } from '../errors.ts'
-import { printMessage } from '../terminal.ts'
+import type { Admin, Client } from '../../../client/client.ts'
+import {
+  addMarks,
+  asKafkaError,
+  featureLevelOf,
+  numericConfig,
+  readMarks,
+  type TopicMarks,
+} from '../../../client/internal.ts'
+import { type MarkedRange, replayGroupOf } from '../../protocol/replay-marks.ts'
+import { OperationFailed } from '../errors.ts'
 import type { SelectionFlags } from './selection.ts'
 
 /** How long an unavailable coordinator delays a command that can do without the marks. */
@@ -33,7 +39,7 @@ export class Marker {
       return await readMarks(this.#admin, this.#topic)
     } catch (error) {
       if (this.#state !== 'required') return new Map()
-      throw new CommandError(`cannot tell which records are pending: ${this.#causeOf(error)}`)
+      throw new OperationFailed(`cannot tell which records are pending: ${this.#causeOf(error)}`)
     }
   }
 
@@ -48,7 +54,7 @@ export class Marker {
   ): Promise<readonly Letter[]> {
     if (this.#state !== 'required') return letters
     const stopped = (cause: string) =>
-      new CommandError(`the replay has stopped before records that it could not mark: ${cause}`)
+      new OperationFailed(`the replay has stopped before records that it could not mark: ${cause}`)
     const marks = await addMarks(this.#admin, { topic: this.#topic, topicId, partition }, []).catch(
       (error: unknown) => {
         throw stopped(this.#causeOf(error))
@@ -60,16 +66,21 @@ export class Marker {
     return letters.filter(({ range }) => !marks.has(range.to - 1))
   }
 
-  async add(topicId: string, partition: number, ranges: readonly MarkedRange[]): Promise<void> {
+  async add(
+    topicId: string,
+    partition: number,
+    ranges: readonly MarkedRange[],
+    onWarning?: (warning: string) => void,
+  ): Promise<void> {
     if (this.#state === 'abandoned' || ranges.length === 0) return
     try {
       await addMarks(this.#admin, { topic: this.#topic, topicId, partition }, ranges)
     } catch (error) {
       const cause = this.#causeOf(error)
       if (this.#state === 'required')
-        throw new CommandError(`the last records were replayed, but may still count as pending: ${cause}`)
+        throw new OperationFailed(`the last records were replayed, but may still count as pending: ${cause}`)
       this.#state = 'abandoned'
-      printMessage(`The replay continues without marking records, so they stay pending: ${cause}.`)
+      onWarning?.(`The replay continues without marking records, so they stay pending: ${cause}.`)
     }
   }
 
@@ -79,4 +90,23 @@ export class Marker {
       return `the user needs Read on group ${replayGroupOf(this.#topic)}`
     return code === 'OFFSET_METADATA_TOO_LARGE' ? `${tooScattered} (${code})` : message
   }
+}
+
+/**
+ * Apache Kafka expires marks like other committed offsets, whereas lograft keeps them.
+ * Returns the time before which a dead letter may have been replayed although it has no mark. A mark is younger than its
+ * dead letter, so a later dead letter still has its mark. Returns Infinity if the brokers' retention cannot be read.
+ */
+export function marksExpiredBefore(admin: Admin): Promise<number> {
+  return admin.withCluster(async (cluster) => {
+    if ((await featureLevelOf(cluster)) > 0) return -Infinity
+    const { brokers } = await cluster.metadata.fetch([], false)
+    const retentions = await Promise.all(
+      brokers.map(({ nodeId }) =>
+        numericConfig(cluster, { type: 'broker', name: String(nodeId) }, 'offsets.retention.minutes'),
+      ),
+    )
+    const minutes = Math.min(...retentions.map((one) => one ?? -Infinity))
+    return cluster.clock.now() - minutes * 60_000
+  }, 'the retention of marks')
 }

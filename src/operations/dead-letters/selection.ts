@@ -1,15 +1,15 @@
 /** Reads the records of a dead-letter topic that the flags select. */
 import { createHash } from 'node:crypto'
-import type { Client, Consumer, ConsumerRecord, Position } from '../../../../client/client.ts'
+import type { Client, Consumer, ConsumerRecord, Position } from '../../../client/client.ts'
 import {
   asKafkaError,
   type DeadLetter,
   deadLetterOf,
   partitionsOf,
   type TopicMarks,
-} from '../../../../client/internal.ts'
-import type { MarkedRange } from '../../../protocol/replay-marks.ts'
-import { CommandError } from '../errors.ts'
+} from '../../../client/internal.ts'
+import type { MarkedRange } from '../../protocol/replay-marks.ts'
+import { OperationFailed } from '../errors.ts'
 
 export interface SelectionFlags {
   /** Each is PARTITION:OFFSET. */
@@ -69,7 +69,7 @@ async function resumeOffsets(
   const { resumeAs } = flags
   if (resumeAs === undefined) return new Map()
   if (await isShareGroup(client, resumeAs))
-    throw new CommandError(
+    throw new OperationFailed(
       `${resumeAs} is a share group, and cannot store the position of replays: give --resume-as a new name; --failed-by selects the records of a group`,
     )
   const offsets = (await client.admin().committedOffsets(resumeAs)).filter((one) => one.topic === topic)
@@ -77,7 +77,7 @@ async function resumeOffsets(
   const harmless = [filterMark(flags), filterMark({})]
   const isOtherFilter = (mark: string) => mark.startsWith(markPrefix) && !harmless.includes(mark)
   if (offsets.some(({ metadata }) => isOtherFilter(metadata ?? '')))
-    throw new CommandError(
+    throw new OperationFailed(
       `group ${resumeAs} has replayed ${topic} with a different --origin, --failed-by or --reason, and may have passed other records: use the same flags, or another group`,
     )
   return new Map(offsets.map(({ partition, offset }) => [partition, offset]))
@@ -122,7 +122,7 @@ async function assignmentsOf(client: Client, topic: string, offsets: ReadonlyMap
 
 /**
  * Reads committed records up to the present end.
- * @throws CommandError if the group cannot be resumed; at the end, if a record that was named has not been found
+ * @throws OperationFailed if the group cannot be resumed; at the end, if a record that was named has not been found
  */
 export async function* readSelection(
   client: Client,
@@ -166,7 +166,7 @@ export async function* readSelection(
     await consumer.close()
   }
   if (missing.size > 0)
-    throw new CommandError(`topic ${topic} has no committed record at ${[...missing].join(', ')}`)
+    throw new OperationFailed(`topic ${topic} has no committed record at ${[...missing].join(', ')}`)
 }
 
 function matches(

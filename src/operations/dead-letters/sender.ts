@@ -1,7 +1,7 @@
 /** Sends dead letters to the destinations that the user has confirmed. */
-import type { Client, Producer, RecordMetadata } from '../../../../client/client.ts'
-import { asKafkaError, type Content, Originals, replayPartition } from '../../../../client/internal.ts'
-import { messageOf } from '../../../base/errors.ts'
+import type { Client, Producer, RecordMetadata } from '../../../client/client.ts'
+import { asKafkaError, type Content, Originals, replayPartition } from '../../../client/internal.ts'
+import { messageOf } from '../../base/errors.ts'
 import { replayRefusal, type Selected, type SelectionFlags } from './selection.ts'
 
 type Destinations = ReadonlyMap<string, { readonly partitionCount: number }>

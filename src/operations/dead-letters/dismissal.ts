@@ -1,7 +1,7 @@
 /** Finds the pending dead letters that the flags of `dismiss` select. */
-import type { Client } from '../../../../client/client.ts'
-import { Dismissal } from '../../../../client/internal.ts'
-import { zeroUuid } from '../../../base/uuid.ts'
+import type { Client } from '../../../client/client.ts'
+import { Dismissal } from '../../../client/internal.ts'
+import { zeroUuid } from '../../base/uuid.ts'
 import { Marker } from './marker.ts'
 import { readSelection, type SelectionFlags } from './selection.ts'
 
