@@ -394,7 +394,6 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
       deadLetters: broker.deadLetters.metrics,
       ...(broker.remoteTier && { remote: broker.remoteTier.metrics }),
       tailBytes: broker.replicas.ringBytes,
-      aheadBytes: 0,
       ...(tls.expiries.length > 0 && { certificates: tls.expiries }),
       loop: loop === null ? null : { recent: loop.recent, sinceStart: loop.sinceStart },
     })

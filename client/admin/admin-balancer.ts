@@ -41,9 +41,9 @@ export interface BalancedBroker {
   readonly replicas: number
   /** How full its disk is; null when the balancer has not measured it. */
   readonly diskPercent: number | null
-  /** Whether it stores no new records for lack of disk space. Releases before 0.6 never report that. */
+  /** Whether it stores no new records for lack of disk space. */
   readonly isOutOfSpace?: boolean
-  /** Whether this broker should be a voter of the metadata log, even if it is still an observer. Releases before 0.8 never report that. */
+  /** Whether this broker should be a voter of the metadata log, even if it is still an observer. */
   readonly shouldVote?: boolean
 }
 
@@ -68,7 +68,7 @@ export function describeBalancer(cluster: Cluster): Promise<BalancerDescription>
   })
 }
 
-/** Resolves with null at Apache Kafka and at earlier releases, which know neither hosts nor drains. */
+/** Resolves with null at Apache Kafka, which knows neither hosts nor drains. */
 export async function nullWithoutBalancer(
   described: Promise<BalancerDescription>,
 ): Promise<BalancerDescription | null> {

@@ -15,7 +15,6 @@ import { asKafkaError, expectNoError, InvalidArgument } from '../base/errors.ts'
 import { checkOptions } from '../base/options.ts'
 import type { Cluster, RequestTarget } from '../connection/cluster.ts'
 import { itemResult, retryFailedItems } from './item-results.ts'
-import { checkChangeOptions } from './lenient-options.ts'
 
 /** The name of a broker is its id. The empty name stands for the defaults of all brokers. */
 export interface ConfigResource {
@@ -131,8 +130,7 @@ export function plainConfigs<Value extends ConfigValue | null>(configs: {
   [name: string]: string | Extract<Value, null>
 } {
   // Reject Maps and lists: the entries of a Map would be dropped, and those of a list would be named by their index.
-  const isList = typeof configs === 'object' && configs !== null && Symbol.iterator in configs
-  if (configs === undefined || configs === null || (isList && [...(configs as Iterable<unknown>)].length > 0))
+  if (typeof configs !== 'object' || configs === null || Symbol.iterator in configs)
     throw new InvalidArgument(`configs must be an object of names and values, not ${describeValue(configs)}`)
   const entries = Object.entries(configs).map(([name, value]) => [
     name,
@@ -163,7 +161,7 @@ function plainConfig(name: string, value: ConfigValue): string {
 
 /**
  * Changes the configs of a resource. A value of null restores the default.
- * @param ifAbsent the configs to set only if they have no value yet. Brokers before lograft 0.7 always set them
+ * @param ifAbsent the configs to set only if they have no value yet. Apache Kafka always sets them
  */
 export async function alterConfigs(
   cluster: Cluster,
@@ -225,7 +223,7 @@ export async function alterConfigsChecked(
   changes: { readonly [name: string]: ConfigValue | null },
   options: { validateOnly?: boolean },
 ): Promise<void> {
-  checkChangeOptions(cluster, 'alterConfigs', options, ['validateOnly'])
+  checkOptions('alterConfigs', options, ['validateOnly'])
   const changed = Object.entries(plainConfigs(changes)).filter(([name]) => limitConfigs.includes(name))
   const before =
     changed.length > 0 && resource?.type === 'topic' ? await limitsOf(cluster, resource, changed) : null

@@ -1,9 +1,9 @@
 /** The feature levels of a cluster. @source KIP-584 */
 import { ApiVersions } from '../../src/protocol/apis/api-versions.ts'
-import { levelFeatureName, UpdateFeatures } from '../../src/protocol/apis/update-features.ts'
+import { levelFeatureName, lograftLevelMin, UpdateFeatures } from '../../src/protocol/apis/update-features.ts'
 import { expectNoError } from '../base/errors.ts'
+import { checkOptions } from '../base/options.ts'
 import type { Cluster, RequestTarget } from '../connection/cluster.ts'
-import { checkChangeOptions } from './lenient-options.ts'
 
 export interface FeatureDescription {
   readonly name: string
@@ -49,12 +49,17 @@ export async function featureLevelOf(cluster: Cluster, target?: RequestTarget): 
   return findFeatureLevel(await describeFeatures(cluster, target))?.level ?? 0
 }
 
+/** Whether the cluster has lograft's additions to Kafka. One below `lograftLevelMin` counts as Kafka. */
+export async function isLograft(cluster: Cluster): Promise<boolean> {
+  return (await featureLevelOf(cluster)) >= lograftLevelMin
+}
+
 export function updateFeatures(
   cluster: Cluster,
   levels: Readonly<Record<string, number>>,
   options: UpdateFeaturesOptions,
 ): Promise<void> {
-  checkChangeOptions(cluster, 'updateFeatures', options, ['validateOnly'])
+  checkOptions('updateFeatures', options, ['validateOnly'])
   const { validateOnly = false } = options
   const what = 'feature levels'
   const featureUpdates = Object.entries(levels).map(([feature, maxVersionLevel]) => ({

@@ -3,14 +3,15 @@
  * processes at once, or complete an interrupted call.
  */
 
-import { defaultDeadLetterTopic, queueConfig, queuesSinceLevel } from '../../src/protocol/queues.ts'
+import { lograftLevelMin } from '../../src/protocol/apis/update-features.ts'
+import { defaultDeadLetterTopic, queueConfig } from '../../src/protocol/queues.ts'
 import { InvalidArgument, KafkaError } from '../base/errors.ts'
 import { checkOptions } from '../base/options.ts'
 import { checkTopic } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { checkInteger } from '../handlers/handler-settings.ts'
 import { alterConfigs, type ConfigResource, plainConfigs } from './admin-configs.ts'
-import { featureLevelOf } from './admin-features.ts'
+import { isLograft } from './admin-features.ts'
 import { resetOffsets } from './admin-groups.ts'
 import { listPartitionReassignments } from './admin-reassignments.ts'
 import { createPartitions, createTopics, type NewTopic } from './admin-topics.ts'
@@ -171,9 +172,9 @@ function givenConfigs(configs: { readonly [name: string]: number | string | unde
 
 /** @throws KafkaError if the cluster has no queues, or the name belongs to a group of a different type */
 export async function checkQueueSupported(cluster: Cluster, name: string): Promise<void> {
-  if ((await featureLevelOf(cluster)) < queuesSinceLevel)
+  if (!(await isLograft(cluster)))
     throw new KafkaError('UNSUPPORTED_VERSION', `queue ${name}: this cluster has no declared queues`, {
-      advice: `they need lograft at feature level ${queuesSinceLevel}; elsewhere, use a topic and a share group`,
+      advice: `they need lograft at feature level ${lograftLevelMin} or above; elsewhere, use a topic and a share group`,
     })
   const group = await unless('GROUP_ID_NOT_FOUND', describeGroup(cluster, name))
   if (group !== null && group.type !== 'share')

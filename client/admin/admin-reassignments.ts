@@ -2,10 +2,10 @@
 import { AlterPartitionReassignments } from '../../src/protocol/apis/alter-partition-reassignments.ts'
 import { ListPartitionReassignments } from '../../src/protocol/apis/list-partition-reassignments.ts'
 import { expectNoError } from '../base/errors.ts'
+import { checkOptions } from '../base/options.ts'
 import { distinctPartitions, groupByTopic, partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { itemResult, retryFailedItems } from './item-results.ts'
-import { checkReadOptions } from './lenient-options.ts'
 import { pollUntilNone, type WaitOptions, waitOptionNames } from './polling.ts'
 
 export interface Reassignment extends TopicPartition {
@@ -94,7 +94,7 @@ export async function awaitReassignments(
   partitions: readonly TopicPartition[],
   options: WaitOptions,
 ): Promise<void> {
-  checkReadOptions(cluster, 'awaitReassignments', options, waitOptionNames)
+  checkOptions('awaitReassignments', options, waitOptionNames)
   if (partitions.length === 0) return
   await pollUntilNone(cluster, 'reassignment of partitions', options, () =>
     listPartitionReassignments(cluster, partitions),

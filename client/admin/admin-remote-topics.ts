@@ -214,8 +214,6 @@ async function openTopic(
   const preview = await describeRetention(cluster, partitions, { settings }).catch(nullIfUndescribed)
   if (preview !== null) report(preview)
   await alterConfigs(cluster, { type: 'topic', name: topic }, { ...configs, [restoreSourceConfig]: null }, {})
-  // Brokers of earlier releases describe a topic's retention only after the restore has ended.
-  if (preview === null) await describeRetention(cluster, partitions, {}).then(report, nullIfUndescribed)
 }
 
 /** Turns a Kafka error into null, so that a restore succeeds even if the topic's retention cannot be described. */

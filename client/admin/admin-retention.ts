@@ -13,9 +13,9 @@ export interface SegmentRetention {
   readonly bytes: number
   /** The time since the broker's last append to the segment, to which retention.ms applies. */
   readonly ageMs: number
-  /** The time since the first append, as far as it is known. Absent from brokers of older releases. */
+  /** The time since the first append, as far as it is known. */
   readonly oldestAgeMs?: number
-  /** The largest timestamp of its records. Absent without one, and from brokers of older releases. */
+  /** The largest timestamp of its records. Absent without one. */
   readonly maxTimestamp?: number
   /** The setting whose limit the segment exceeds, such as 'retention.ms'; null while it exceeds none. */
   readonly rule: string | null
@@ -89,19 +89,18 @@ export interface PartitionRetention extends TopicPartition {
   readonly highWatermark: number
   /** The leader's time, in milliseconds since 1970. Ages count up to it, and waiting times from it. */
   readonly timeMs?: number
-  /** Absent from brokers of older releases. */
   readonly outlook?: RetentionOutlook
   /** From oldest to newest; the last one is written to. */
   readonly segments: readonly SegmentRetention[]
-  /** Absent unless the topic is compacted, and from brokers of older releases. */
+  /** Absent unless the topic is compacted. */
   readonly tombstones?: TombstoneRetention
   /** Absent without tiered storage. */
   readonly tiers?: PartitionTiers
   /** Present while the leader cannot write to the object store. Its log has the cause. */
   readonly isUploadFailing?: true
-  /** For how long that has lasted on the present leader. Absent from brokers of older releases. */
+  /** For how long that has lasted on the present leader. */
   readonly uploadFailingMs?: number
-  /** Why the previewed settings would be rejected. Absent if they are valid, or if the broker runs an older release. */
+  /** Why the previewed settings would be rejected. Absent if they are valid. */
   readonly settingsRefusal?: string
 }
 

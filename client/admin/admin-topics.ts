@@ -27,7 +27,6 @@ import {
 } from './admin-configs.ts'
 import { type ItemResult, itemResult, retryFailedItems } from './item-results.ts'
 import { requestFromLeaders } from './leader-requests.ts'
-import { checkChangeOptions, checkReadOptions } from './lenient-options.ts'
 
 export interface NewTopic {
   readonly name: string
@@ -267,7 +266,7 @@ export async function listTopics(
   cluster: Cluster,
   options: { internal?: boolean },
 ): Promise<TopicMetadata[]> {
-  checkReadOptions(cluster, 'listTopics', options, ['internal'])
+  checkOptions('listTopics', options, ['internal'])
   const { topics } = await cluster.retry('list of topics', () => cluster.metadata.fetch(null, false))
   return [...topics.values()]
     .filter((topic) => options.internal === true || !topic.isInternal)
@@ -297,7 +296,7 @@ export async function createPartitions(
 ): Promise<void> {
   checkTopic(topic)
   checkWholeNumber('count', count)
-  checkChangeOptions(cluster, 'createPartitions', options, ['validateOnly'])
+  checkOptions('createPartitions', options, ['validateOnly'])
   let attempts = 0
   await retryFailedItems(cluster, `partitions of topic ${topic}`, [topic], async () => {
     attempts++

@@ -7,11 +7,11 @@ import { InitProducerId } from '../../src/protocol/apis/init-producer-id.ts'
 import { ListTransactions } from '../../src/protocol/apis/list-transactions.ts'
 import { WriteTxnMarkers } from '../../src/protocol/apis/write-txn-markers.ts'
 import { BrokerRefused, expectNoError, KafkaError, missingFromResponse } from '../base/errors.ts'
+import { checkOptions } from '../base/options.ts'
 import { groupByTopic, partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { withRoutes } from '../partitions/leader-queue.ts'
 import { listTopics } from './admin-topics.ts'
-import { checkReadOptions } from './lenient-options.ts'
 
 export interface TransactionListing {
   readonly transactionalId: string
@@ -159,7 +159,7 @@ export async function findHangingTransactions(
   cluster: Cluster,
   options: HangingOptions = {},
 ): Promise<OpenTransaction[]> {
-  checkReadOptions(cluster, 'findHangingTransactions', options, ['topics', 'olderThanMs'])
+  checkOptions('findHangingTransactions', options, ['topics', 'olderThanMs'])
   const { topics, olderThanMs = 900_000 } = options
   const known = await listTopics(cluster, { internal: true })
   for (const name of topics ?? []) {

@@ -56,7 +56,6 @@ import { describeVitals } from './admin-vitals.ts'
 import { type DecommissionOptions, decommission } from './decommission.ts'
 import * as descriptions from './group-descriptions.ts'
 import { jobCounts } from './job-counts.ts'
-import { checkChangeOptions } from './lenient-options.ts'
 import { type WaitOptions, waitOptionNames } from './polling.ts'
 import { type DeletedQueue, type DeleteQueueOptions, deleteQueue } from './queue-deletion.ts'
 import { describeQueue, listQueues, type QueueDescription, type QueueListing } from './queue-descriptions.ts'
@@ -119,7 +118,7 @@ export class Admin {
   /**
    * Creates a queue: a topic and a share group of this name, with backoff and a dead-letter topic. If the queue exists,
    * only the given options change, so a program can call this method at every start. Jobs that were sent before the
-   * queue was created are kept. Rejects with UNSUPPORTED_VERSION on Apache Kafka, and below feature level 6.
+   * queue was created are kept. Rejects with UNSUPPORTED_VERSION on Apache Kafka.
    */
   createQueue(name: string, options: QueueOptions = {}): Promise<CreatedQueue> {
     return this.#run('createQueue', (cluster) => createQueue(cluster, name, options))
@@ -328,13 +327,6 @@ export class Admin {
     return this.#run('listOffsets', (cluster) => listOffsets(cluster, positions))
   }
 
-  /** @deprecated Use `listOffsets`. */
-  findOffsets(
-    positions: readonly (TopicPartition & { readonly at: Position })[],
-  ): Promise<PartitionOffset[]> {
-    return this.listOffsets(positions)
-  }
-
   /** Lists groups. The option `types` selects among 'classic', 'consumer' and 'share'. */
   listGroups(options: descriptions.ListGroupsOptions = {}): Promise<descriptions.GroupListing[]> {
     return this.#run('listGroups', (cluster) => descriptions.listGroups(cluster, options))
@@ -355,7 +347,7 @@ export class Admin {
 
   /**
    * Counts the ready, delayed, active and failed jobs of a share group, by topic. Rejects with UNSUPPORTED_VERSION at
-   * Apache Kafka, and below feature level 5.
+   * Apache Kafka.
    */
   jobCounts(groupId: string): Promise<JobCounts> {
     return this.#run('jobCounts', (cluster) => jobCounts(cluster, groupId))
@@ -444,7 +436,7 @@ export class Admin {
 
   /**
    * Describes each broker's unrepaired damage, disk plan and kept copies. Brokers that do not report are left out.
-   * @throws UnsupportedVersion at other brokers than those of lograft 0.9 or later
+   * @throws UnsupportedVersion at brokers other than lograft's
    */
   describeStorage(): Promise<BrokerStorage[]> {
     return this.#run('describeStorage', describeStorage)
@@ -452,7 +444,7 @@ export class Admin {
 
   /**
    * Describes each broker's latencies, and why it is slow or degraded.
-   * @throws UnsupportedVersion at other brokers than those of lograft 0.9 or later
+   * @throws UnsupportedVersion at brokers other than lograft's
    */
   describeVitals(): Promise<BrokerVitals[]> {
     return this.#run('describeVitals', describeVitals)
@@ -554,7 +546,7 @@ export class Admin {
   decommission(nodeId: number, options: DecommissionOptions = {}): Promise<void> {
     return this.#run('decommission', (cluster) => {
       const all = { ...this.#waitOptions, ...options }
-      checkChangeOptions(cluster, 'decommission', all, [...waitOptionNames, 'concurrentMoves', 'waveSize'])
+      checkOptions('decommission', all, [...waitOptionNames, 'concurrentMoves'])
       return decommission(cluster, nodeId, all)
     })
   }

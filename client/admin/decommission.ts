@@ -23,8 +23,6 @@ export interface DecommissionOptions extends WaitOptions {
    * to 20.
    */
   readonly concurrentMoves?: number
-  /** @deprecated Use `concurrentMoves`. */
-  readonly waveSize?: number
 }
 
 /**
@@ -40,7 +38,7 @@ export async function decommission(
   nodeId: number,
   options: DecommissionOptions,
 ): Promise<void> {
-  const drain = new Drain(cluster, nodeId, options.concurrentMoves ?? options.waveSize ?? 20)
+  const drain = new Drain(cluster, nodeId, options.concurrentMoves ?? 20)
   do await pollUntilNone(cluster, drain.what, options, () => drain.moveReplicas())
   while (!(await drain.tryUnregister()))
 }

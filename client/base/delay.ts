@@ -1,4 +1,5 @@
 /** The options `deliverAt` and `delayMs` of a record, which become the header `lograft-deliver-at`. */
+import { lograftLevelMin } from '../../src/protocol/apis/update-features.ts'
 import { deliverAtHeader, deliverAtMaxMs, looksLikeSeconds } from '../../src/records/deliver-at.ts'
 import type { RecordContent } from '../../src/records/record.ts'
 import { describeValue } from './describe-value.ts'
@@ -9,9 +10,6 @@ export interface DelayOptions {
   readonly deliverAt?: Date | number | undefined
   readonly delayMs?: number | undefined
 }
-
-/** The level of the feature `lograft.version` at which brokers know the header. */
-export const delaysSinceLevel = 5
 
 export const hasDelay = ({ deliverAt, delayMs }: DelayOptions): boolean =>
   deliverAt !== undefined || delayMs !== undefined
@@ -74,6 +72,6 @@ function dueMsOf({ deliverAt, delayMs }: DelayOptions, now: number): number {
 /** @param partition for example 'partition jobs-0' */
 export function delaysUnsupported(partition: string): KafkaError {
   return new KafkaError('UNSUPPORTED_VERSION', `${partition}: its leader cannot delay records`, {
-    advice: `deliverAt and delayMs need lograft at feature level ${delaysSinceLevel}: Kafka has no delays`,
+    advice: `deliverAt and delayMs need lograft at feature level ${lograftLevelMin} or above: Kafka has no delays`,
   })
 }

@@ -10,12 +10,9 @@ interface ErrorClass {
 
 const brand = Symbol.for('lograft.KafkaError')
 
-const classesByName = new Map<string, ErrorClass>()
-
 /** Gives each class its key as its name, because copies compare names, and a minifier changes all but keys. */
 export function keepNames(classes: Readonly<Record<string, ErrorClass>>): void {
-  for (const [value, type] of Object.entries(classes))
-    classesByName.set(value, Object.defineProperty(type, 'name', { value }))
+  for (const [value, type] of Object.entries(classes)) Object.defineProperty(type, 'name', { value })
 }
 
 /** Lets `base` and its subclasses accept instances of the classes with the same names in a different copy. */
@@ -23,12 +20,7 @@ export function recognizeCopies(base: ErrorClass): void {
   function hasInstance(this: ErrorClass, value: unknown): boolean {
     if (typeof value !== 'object' || value === null || !(brand in value)) return false
     if (inherits(value, base)) return inherits(value, this)
-    const names = classNames(value)
-    if (names.includes(base.name)) return !isMinified(this) && names.includes(sourceName(this))
-    // In a minified copy of 0.9 or earlier, only the error's own name tells its class.
-    const { name } = value as Partial<Error>
-    const type = classesByName.get(name === 'AbortError' ? 'Aborted' : String(name)) ?? base
-    return type === this || inherits(type.prototype, this)
+    return this === base || (!isMinified(this) && classNames(value).includes(sourceName(this)))
   }
   Object.defineProperty(base.prototype, brand, { value: true })
   Object.defineProperty(base, Symbol.hasInstance, { value: hasInstance })

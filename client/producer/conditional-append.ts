@@ -10,13 +10,14 @@ import {
   type StateCondition,
   type TurnRequest,
 } from '../../src/protocol/apis/conditional-produce.ts'
+import { lograftLevelMin } from '../../src/protocol/apis/update-features.ts'
 import * as batch from '../../src/records/batch.ts'
 import { mayBeDelayed } from '../../src/records/deliver-at.ts'
 import type { RecordHeader } from '../../src/records/record.ts'
 import { BatchBuilder, type RecordContent, readRecords } from '../../src/records/records.ts'
 import { batchPositions } from '../../src/records/scan.ts'
 import type { CallOptions } from '../base/abort.ts'
-import { delaysSinceLevel, delaysUnsupported } from '../base/delay.ts'
+import { delaysUnsupported } from '../base/delay.ts'
 import { describeValue } from '../base/describe-value.ts'
 import {
   asKafkaError,
@@ -157,7 +158,7 @@ export class ConditionalAppend {
         advice: 'this needs a lograft broker: Kafka has no such request',
       })
     }
-    if (mayBeDelayed(this.#batch, 0) && (await cluster.levelMax(leader)) < delaysSinceLevel)
+    if (mayBeDelayed(this.#batch, 0) && (await cluster.levelMax(leader)) < lograftLevelMin)
       throw delaysUnsupported(what)
     let endOffset = -1
     try {

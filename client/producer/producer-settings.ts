@@ -151,7 +151,7 @@ export function producerSettingsOf(
   }
   const { compressionLevel: level = -1 } = settings
   // zstd takes any level, and the other codecs have only one.
-  if (settings.compression === 'gzip' && (typeof level !== 'number' || level < -1 || level > 9))
+  if (settings.compression === 'gzip' && (!Number.isInteger(level) || level < -1 || level > 9))
     throw new InvalidArgument(`compressionLevel of gzip must be from -1 to 9, not ${describeValue(level)}`)
   if (settings.idempotent && acks !== 'all') throw new InvalidArgument("idempotent needs acks 'all'")
   const { transactionalId } = settings

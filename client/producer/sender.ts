@@ -6,10 +6,11 @@
  */
 import { addTo } from '../../src/base/maps.ts'
 import { Produce } from '../../src/protocol/apis/produce.ts'
+import { lograftLevelMin } from '../../src/protocol/apis/update-features.ts'
 import type { ResponseOf } from '../../src/protocol/notation.ts'
 import { formatAddress } from '../base/address.ts'
 import type { CancellationScope } from '../base/cancellation-scope.ts'
-import { delaysSinceLevel, delaysUnsupported } from '../base/delay.ts'
+import { delaysUnsupported } from '../base/delay.ts'
 import { asKafkaError, type KafkaError, UnsupportedVersion } from '../base/errors.ts'
 import { ScheduledTask } from '../base/scheduled-task.ts'
 import { type Cluster, isMissingTopic } from '../connection/cluster.ts'
@@ -255,7 +256,7 @@ export class Sender {
       void this.#connect(nodeId)
       return
     }
-    if (connection.levelMax < delaysSinceLevel && this.#failDelayed(partitions)) {
+    if (connection.levelMax < lograftLevelMin && this.#failDelayed(partitions)) {
       this.wake()
       return
     }

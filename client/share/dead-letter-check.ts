@@ -1,5 +1,5 @@
 /** Refuses to work for a group that discards failed jobs, on brokers that may not check that when a member joins. */
-import { queuesSinceLevel } from '../../src/protocol/queues.ts'
+import { lograftLevelMin } from '../../src/protocol/apis/update-features.ts'
 import { describeFeatures, findFeatureLevel } from '../admin/admin-features.ts'
 import { BrokerRefused } from '../base/errors.ts'
 import type { Cluster } from '../connection/cluster.ts'
@@ -31,7 +31,7 @@ export async function checkDeadLetters(cluster: Cluster, settings: ShareSettings
 async function isKnownToDiscard(cluster: Cluster, { groupId, topics }: ShareSettings): Promise<boolean> {
   const features = await describeFeatures(cluster, 'any')
   const level = findFeatureLevel(features)?.level ?? 0
-  const mayBeQueue = level >= queuesSinceLevel && topics.includes(groupId)
+  const mayBeQueue = level >= lograftLevelMin && topics.includes(groupId)
   if (level >= brokersCheckSinceLevel || mayBeQueue) return false
   const shareVersion = features.find(({ name }) => name === 'share.version')?.level ?? 0
   // Without share groups, the join fails with the better error.

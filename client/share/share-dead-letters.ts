@@ -1,6 +1,5 @@
 /** Fits the `deadLetter` option of a share consumer to its group's delivery limit and dead-letter topic. */
-import { leasesLevel } from '../../src/protocol/leases.ts'
-import { describeFeatures, findFeatureLevel } from '../admin/admin-features.ts'
+import { isLograft } from '../admin/admin-features.ts'
 import { InvalidArgument } from '../base/errors.ts'
 import type { FailureDescription } from '../base/failure.ts'
 import type { Cluster } from '../connection/cluster.ts'
@@ -25,7 +24,7 @@ export class ShareDeadLetters {
   ): Promise<ShareDeadLetters> {
     const { groupId } = configs
     const limit = (await configs.read())?.deliveryLimit ?? null
-    const hasLeases = (findFeatureLevel(await describeFeatures(cluster))?.level ?? 0) >= leasesLevel
+    const hasLeases = await isLograft(cluster)
     const deliveriesMax = deliveriesMaxOf(cluster, groupId, options, limit, hasLeases)
     const copies = await DeadLetters.open(cluster, createProducer, groupId, options.topic, deliveriesMax)
     return new ShareDeadLetters(cluster, copies, configs, options)

@@ -12,8 +12,7 @@ import {
   shareSessionEpoch,
 } from '../../src/protocol/apis/share-acknowledge.ts'
 import { ShareFetch, shareAcquireMode } from '../../src/protocol/apis/share-fetch.ts'
-import { levelFeatureName } from '../../src/protocol/apis/update-features.ts'
-import { leasesLevel } from '../../src/protocol/leases.ts'
+import { levelFeatureName, lograftLevelMin } from '../../src/protocol/apis/update-features.ts'
 import type { ResponseOf } from '../../src/protocol/notation.ts'
 import {
   asKafkaError,
@@ -145,7 +144,7 @@ export class ShareSession {
       const { cluster, purpose } = this.#context
       const connection = await cluster.scope.race(cluster.connection(this.nodeId, purpose))
       this.locks.canRenew = connection.versionOf(ShareAcknowledge) >= 2
-      this.hasLeases ||= (connection.features.get(levelFeatureName) ?? 0) >= leasesLevel
+      this.hasLeases ||= (connection.features.get(levelFeatureName) ?? 0) >= lograftLevelMin
       this.#connection = connection
       connection.onSessionEnd = (reason) => {
         this.#connection = null

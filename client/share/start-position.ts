@@ -1,9 +1,8 @@
 /** The option `from` of a share consumer. */
 import { aclOperations } from '../../src/protocol/acl-codes.ts'
 import { ShareGroupDescribe } from '../../src/protocol/apis/share-group-describe.ts'
-import { queuesSinceLevel } from '../../src/protocol/queues.ts'
 import { alterConfigs, describeConfigs } from '../admin/admin-configs.ts'
-import { featureLevelOf } from '../admin/admin-features.ts'
+import { isLograft } from '../admin/admin-features.ts'
 import { asKafkaError } from '../base/errors.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { ShareSettings } from './share-settings.ts'
@@ -23,7 +22,7 @@ export function offsetResetOf({ from }: ShareSettings): string {
 export async function setOffsetReset(cluster: Cluster, settings: ShareSettings): Promise<void> {
   const reset = offsetResetOf(settings)
   if (reset === '') return
-  const isOptional = (await featureLevelOf(cluster)) >= queuesSinceLevel
+  const isOptional = await isLograft(cluster)
   if (isOptional && (await isDenied(cluster, settings.groupId))) return
   const group = { type: 'group', name: settings.groupId } as const
   try {

@@ -33,8 +33,6 @@ interface TypedSubscription<N extends string> {
    * and the next loop continues after that record. An unavailable schema registry never causes a record to be skipped.
    */
   readonly onDeserializationError?: DeserializationErrorHandler
-  /** @deprecated Use `onDeserializationError`. */
-  readonly undecodable?: DeserializationErrorHandler
 }
 
 type Subscribing = 'topics' | 'topicPattern' | 'assignments'
@@ -94,7 +92,7 @@ export class TypedClient<T extends TopicTypes> {
   async #snapshotConsumer(
     given: SnapshotConsumerOptions & TypedSubscription<TopicName<T>>,
   ): Promise<unknown> {
-    const { undecodable, onDeserializationError = undecodable, ...options } = given
+    const { onDeserializationError, ...options } = given
     this.#checkDeclared(options)
     const consumer = await this.#client.snapshots.consumer(options)
     const Typed = 'stateOf' in consumer ? TypedSnapshotConsumer : TypedConsumer
@@ -113,7 +111,7 @@ export class TypedClient<T extends TopicTypes> {
   consumer<N extends TopicName<T>>(
     options: Omit<ConsumerOptions, Subscribing> & TypedSubscription<N>,
   ): TypedConsumer<T, N> {
-    const { undecodable, onDeserializationError = undecodable, ...others } = options
+    const { onDeserializationError, ...others } = options
     this.#checkDeclared(others)
     return new TypedConsumer<T, N>(this.#client.consumer(others), this.#topics, onDeserializationError)
   }

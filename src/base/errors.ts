@@ -49,11 +49,6 @@ export class Faulted extends Error {
     super(`${source}: ${operation}${isError(options?.cause) ? `: ${options.cause.message}` : ''}`, options)
   }
 
-  /** @deprecated Use `source`. */
-  get door(): FaultSource {
-    return this.source
-  }
-
   /** The message for an operator, to whom the prefix `bytes:` means nothing. */
   get description(): string {
     return this.message.replace(/^bytes: /, '')

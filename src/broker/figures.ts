@@ -27,8 +27,6 @@ export interface Figures {
   readonly remote?: RemoteMetrics
   /** The memory that the ring has used, which holds the newest batches of all logs. */
   readonly tailBytes: number
-  /** @deprecated Always 0: the broker no longer reads ahead of consumers. */
-  readonly aheadBytes: number
   /** When the certificates of the listeners with TLS expire; absent without such a listener. */
   readonly certificates?: readonly CertificateExpiry[]
   /** The delays of the event loop, in the last window and since the start; null on a simulated clock. */

@@ -3,7 +3,6 @@ import type { Disk, File, RemoveOptions, SmallWrite } from './world.ts'
 
 /** Passes every call on. A subclass overrides those that it changes. */
 export class ForwardingDisk implements Disk {
-  readonly isBusy = false
   readonly #disk: Disk
 
   constructor(disk: Disk) {

@@ -50,7 +50,6 @@ export class NodeDisk implements Disk {
   readonly #isWindows = process.platform === 'win32'
   readonly #caller = new FileCaller()
   readonly #pool: PoolCalls
-  readonly isBusy = false
 
   constructor(pool: PoolCalls = fs) {
     this.#pool = pool

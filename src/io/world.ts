@@ -44,12 +44,8 @@ export interface Clock {
    * a test has advanced its clock. Absent or 0, as in Node's clock, means that no such time is known.
    */
   expiryTime?(): number
-  /** @deprecated It has no effect on an application's clock. Use `cluster.clock.advance`. */
-  readonly isAdvanced?: boolean
   /** Monotonic time in ms, with a fraction, from an arbitrary zero, for timeouts and latencies. It never goes back. */
   monotonic(): number
-  /** @deprecated It has no effect. */
-  cpuWaitMs?(): number
   /** Calls back once, after `delayMs`. A pending timer does not keep the process alive. */
   setTimer(delayMs: number, callback: () => void): Timer
   /**
@@ -116,8 +112,6 @@ export interface Disk {
   remove(path: string, options?: RemoveOptions): void
   /** Removes a directory with its contents, if it exists. */
   removeFolder(path: string): Promise<void>
-  /** @deprecated It has no effect. */
-  readonly isBusy: boolean
   /** Allocates memory that suits `File.writeThrough`. Absent or undefined where any memory does as well. */
   allocateAligned?(bytes: number): Buffer | undefined
   /** As `File.readAsync`, but from the device and not the page cache. Resolves with null where that is impossible. */

@@ -8,9 +8,6 @@ import { bool, int8, int16, int64, string, struct } from './notation.ts'
 /** The first tag of these fields in each struct, far from those that Kafka may assign. */
 export const leaseTag = 30_000
 
-/** The feature level from which brokers grant leases. */
-export const leasesLevel = 6
-
 /**
  * A consumer rejects a record once this many consumer processes have crashed while handling it. The record must have
  * been the only one in progress at the last crash, so that it is the likely cause. This limit is separate from the

@@ -25,6 +25,3 @@ export const letterStorageConfigs: readonly string[] = [
 ]
 
 export const defaultDeadLetterTopic = (queue: string): string => `dlq.${queue}`
-
-/** The level of the feature `lograft.version` that has declared queues and the start positions of subscriptions. */
-export const queuesSinceLevel = 6

@@ -16,12 +16,15 @@ import type { AnyApi, RequestOf, ResponseInput, ResponseOf } from '../../src/pro
 import { hangUp } from './scripted-broker.ts'
 
 type Reply<A extends AnyApi> = ResponseInput<A> | ResponseOf<A> | typeof hangUp
-/** To keep the order of requests, call `forward` before any await. */
+/** To keep the order of requests, call `forward` before any await. It sends `changed` instead of the request. */
 type Handler<A extends AnyApi> = (
   request: RequestOf<A>,
-  forward: () => Promise<ResponseOf<A>>,
+  forward: (changed?: RequestOf<A>) => Promise<ResponseOf<A>>,
 ) => Promise<Reply<A>>
-type Exchange = (frame: Buffer, forward: () => Promise<Buffer>) => Promise<Buffer | typeof hangUp>
+type Exchange = (
+  frame: Buffer,
+  forward: (frame: Buffer) => Promise<Buffer>,
+) => Promise<Buffer | typeof hangUp>
 
 export class Interceptor {
   readonly transport: Transport
@@ -40,8 +43,14 @@ export class Interceptor {
       const version = peekApi(frame).apiVersion
       const request = new Reader(frame)
       const { correlationId } = decodeRequestHeader(request, api.requestHeaderVersion(version))
-      const reply = await handle(api.decodeRequest(request, version) as RequestOf<A>, async () => {
-        const response = new Reader(await forward())
+      const header = frame.subarray(0, request.position)
+      const frameOf = (changed: RequestOf<A>): Buffer => {
+        const body = new Writer()
+        api.encodeRequest(body, changed as never, version)
+        return Buffer.concat([header, body.toBuffer()])
+      }
+      const reply = await handle(api.decodeRequest(request, version) as RequestOf<A>, async (changed) => {
+        const response = new Reader(await forward(changed === undefined ? frame : frameOf(changed)))
         decodeResponseHeader(response, api.responseHeaderVersion(version))
         return api.decodeResponse(response, version) as ResponseOf<A>
       })
@@ -73,12 +82,12 @@ export class Interceptor {
       near.onClose(null)
     }
     const onRequest = (frame: Buffer): void => {
-      const forward = () =>
+      const forward = (sent: Buffer) =>
         new Promise<Buffer>((resolve) => {
           forwarded.push(resolve)
-          far.write([withSize(frame)])
+          far.write([withSize(sent)])
         })
-      const pending = this.#exchanges.get(peekApi(frame).apiKey)?.(frame, forward) ?? forward()
+      const pending = this.#exchanges.get(peekApi(frame).apiKey)?.(frame, forward) ?? forward(frame)
       replies = replies.then(async () => {
         const reply = await pending
         if (reply === hangUp) close()

@@ -54,7 +54,7 @@ export function declarationsOf(...entryPoints: readonly string[]): Map<string, D
 function membersOf(body: string): Member[] {
   const members = [...body.matchAll(memberPattern)].flatMap((match) => {
     const [whole, doc = '', getter, name = '', opening] = match
-    if (name === 'constructor' || /@internal|@deprecated/.test(doc)) return []
+    if (name === 'constructor' || doc.includes('@internal')) return []
     const isMethod = opening === '(' && getter === undefined
     const parameters = isMethod ? parametersOf(body.slice(match.index + whole.length)) : null
     return [{ name, parameters, doc: proseOf(doc) }]

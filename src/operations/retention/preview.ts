@@ -268,7 +268,7 @@ export function shortensRetention(present: TopicConfigs, proposed: TopicConfigs)
   return retentionMsOf(proposed) < retentionMsOf(present)
 }
 
-/** The jobs of a share group in a topic that are not due yet; 0 if the cluster's feature level has no delays. */
+/** The jobs of a share group in a topic that are not due yet; 0 at brokers without delays. */
 export async function delayedJobsOf(client: Client, groupId: string, topic: string): Promise<number> {
   try {
     const { topics } = await client.admin().jobCounts(groupId)

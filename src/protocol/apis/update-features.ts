@@ -3,6 +3,9 @@ import { api, array, bool, int8, int16, int32, string } from '../notation.ts'
 /** The feature whose level is that of a lograft cluster. */
 export const levelFeatureName = 'lograft.version'
 
+/** The lowest level of that feature at which the client relies on lograft's additions to Kafka. */
+export const lograftLevelMin = 9
+
 /**
  * Changes the levels of features that the whole cluster has agreed on.
  *

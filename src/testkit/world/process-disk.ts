@@ -25,7 +25,6 @@ export interface SpaceLimit {
 }
 
 export class ProcessDisk implements Disk {
-  readonly isBusy = false
   readonly #disk: Disk
   readonly #limits: ReadonlySet<SpaceLimit>
   readonly #files = new Set<File>()

@@ -278,8 +278,6 @@ class SimMount implements Disk {
     directory.delete(name)
   }
 
-  readonly isBusy = false
-
   async removeFolder(path: string): Promise<void> {
     if (this.#find(path) === null) return
     this.checkDescriptors(`remove directory ${path}`)

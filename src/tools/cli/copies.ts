@@ -8,7 +8,7 @@ import { type CopySummary, copyStateOf, isLive } from '../../protocol/migrations
 import type { RequestOf } from '../../protocol/notation.ts'
 import { count, duration } from './format.ts'
 
-/** Resolves with nothing for Apache Kafka and for earlier releases. @throws KafkaError */
+/** Resolves with nothing for Apache Kafka. @throws KafkaError */
 export function describeCopies(cluster: Cluster): Promise<CopySummary[]> {
   return cluster.retry('the copies', async () => {
     if (!(await cluster.supports('any', DescribeCopies))) return []
@@ -25,9 +25,7 @@ export function requestPromotion(
 ): Promise<number[]> {
   return cluster.retry('the promotion', async () => {
     if (!(await cluster.supports('controller', PromoteTopics)))
-      throw new KafkaError('UNSUPPORTED_VERSION', 'a promotion needs lograft 0.8 or later', {
-        advice: 'stop every lograft migrate instead, and then start the clients',
-      })
+      throw new KafkaError('UNSUPPORTED_VERSION', 'a promotion needs lograft 0.10 or later')
     const response = await cluster.request('controller', PromoteTopics, request)
     if (response.errorCode !== 0) throw refused(response.errorCode, 'the promotion', response.errorMessage)
     return response.unreachableBrokers

@@ -22,10 +22,7 @@ export async function jobsOf(
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error
     const isSupported = error.code !== 'UNSUPPORTED_VERSION'
-    if (isRequested)
-      throw isSupported
-        ? error
-        : new CommandError('--jobs needs a lograft cluster at feature level 5 or later')
+    if (isRequested) throw isSupported ? error : new CommandError('--jobs needs a lograft cluster')
     if (isSupported) printWarning(`the jobs cannot be counted: ${error.message}`)
     return undefined
   }

@@ -2,19 +2,12 @@
 import {
   Aborted,
   type Admin,
-  type FeatureDescription,
   KafkaError,
   type OngoingReassignment,
   type TopicMetadata,
   type TopicPartition,
 } from '../../../client/client.ts'
-import {
-  type BrokerMetadata,
-  findFeatureLevel,
-  partitionName,
-  partitionNames,
-  partitionsOf,
-} from '../../../client/internal.ts'
+import { type BrokerMetadata, partitionName, partitionNames, partitionsOf } from '../../../client/internal.ts'
 import { groupBy } from '../../base/maps.ts'
 import { CommandError } from './errors.ts'
 import { brokerNames } from './format.ts'
@@ -28,16 +21,11 @@ export interface ExplainedReassignment extends OngoingReassignment {
 export interface ClusterConditions {
   readonly brokers: readonly Pick<BrokerMetadata, 'nodeId'>[]
   readonly topics: readonly TopicMetadata[]
-  /** undefined for Apache Kafka. */
-  readonly feature: Pick<FeatureDescription, 'level' | 'maxLevel'> | undefined
 }
-
-/** A release that supports this feature level moves replicas only once it is finalized. */
-const neededLevel = 4
 
 export function explainReassignments(
   moves: readonly OngoingReassignment[],
-  { brokers, topics, feature }: ClusterConditions,
+  { brokers, topics }: ClusterConditions,
 ): ExplainedReassignment[] {
   const leaderless = new Set(
     partitionsOf(topics)
@@ -47,10 +35,7 @@ export function explainReassignments(
   const waitsFor = (move: OngoingReassignment): string | null => {
     if (leaderless.has(partitionName(move))) return 'a leader'
     const down = move.adding.filter((id) => brokers.every(({ nodeId }) => nodeId !== id))
-    if (down.length > 0) return brokerNames(down)
-    const isLevelPending =
-      feature !== undefined && feature.level < neededLevel && feature.maxLevel >= neededLevel
-    return isLevelPending ? `feature level ${neededLevel}` : null
+    return down.length > 0 ? brokerNames(down) : null
   }
   return moves.map((move) => ({ ...move, waitsFor: waitsFor(move) }))
 }
@@ -60,12 +45,11 @@ export function partitionsOn(nodeId: number, topics: readonly TopicMetadata[]) {
 }
 
 export async function readConditions(admin: Admin): Promise<ClusterConditions> {
-  const [{ brokers }, topics, features] = await Promise.all([
+  const [{ brokers }, topics] = await Promise.all([
     admin.describeCluster(),
     admin.listTopics({ internal: true }),
-    admin.describeFeatures(),
   ])
-  return { brokers, topics, feature: findFeatureLevel(features) }
+  return { brokers, topics }
 }
 
 export async function printReassignments(moves: readonly ExplainedReassignment[]): Promise<void> {
@@ -92,7 +76,7 @@ export interface FollowedMoves {
   readonly advice: string
 }
 
-/** How often obstacles are looked for: longer than an election, or the automatic finalization of a feature level. */
+/** How often obstacles are looked for: longer than an election. */
 const explainEveryMs = 5_000
 
 /** Shows the progress of `wait`, and names each obstacle once. @throws CommandError when it is interrupted */

@@ -263,13 +263,9 @@ export class Migration {
     return this.#options.followIntervalMs !== undefined
   }
 
-  /**
-   * Whether to copy topics, configs, ACLs, snapshots and schemas. A target without a record of the migration cannot tell
-   * a switch from a topic that only has the same name, so a single run, which nobody can have forgotten, continues.
-   */
+  /** Whether to copy topics, configs, ACLs, snapshots and schemas. */
   get #copiesSettings(): boolean {
-    const { phase, isRecorded } = this.#targetState
-    return phase === 'copying' || (!isRecorded && !this.#isFollowing)
+    return this.#targetState.phase === 'copying'
   }
 
   get #checksSchemas(): boolean {
@@ -368,7 +364,6 @@ export class Migration {
   }
 
   async #commit({ atMs, groups, list, starts }: SourceCheckpoint): Promise<Remark[]> {
-    await this.#targetState.watchProducers(list)
     const progress = this.#copier.progress().filter(({ topic }) => this.#targetState.mayAppend(topic))
     const readOnly = new Set(
       progress.filter(({ topic }) => this.#targetState.isReadOnly(topic)).map(partitionName),

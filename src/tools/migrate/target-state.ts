@@ -18,8 +18,8 @@ import type { RequestOf } from '../../protocol/notation.ts'
 import { abridged, noteOn, problemWith, type Remark, wholeCluster } from './findings.ts'
 import type { RecordCopier } from './records/record-copier.ts'
 import type { NameSelection } from './selection.ts'
-import { nullOn, type Side } from './side.ts'
-import { findForeignTopics, sharedPartitions, type TopicList } from './topics.ts'
+import type { Side } from './side.ts'
+import { findForeignTopics, type TopicList } from './topics.ts'
 
 type Settings = Cluster['settings']
 type Report = Partial<RequestOf<typeof ReportMigration>>
@@ -46,7 +46,7 @@ export function migrationSettings(source: Settings, target: Settings, topics: Na
 export interface TargetStateOptions {
   readonly source: Side
   readonly target: Side
-  readonly copier: Pick<RecordCopier, 'compare' | 'findWritten'>
+  readonly copier: Pick<RecordCopier, 'compare'>
   readonly isReadOnly: boolean
   readonly isContinuous: boolean
   /** The monotonic time up to which the source is copied, and the number of present problems. */
@@ -59,7 +59,7 @@ export class TargetState {
   readonly #turns = new Semaphore(1)
   #states = new Map<string, TopicCopyState>()
   #phase: MigrationPhase = 'copying'
-  #isRecorded = false
+  #hasStarted = false
 
   constructor(options: TargetStateOptions) {
     this.#options = options
@@ -69,13 +69,8 @@ export class TargetState {
     return this.#phase
   }
 
-  /** Whether the target stores the migration, which it cannot below feature level 7. */
-  get isRecorded(): boolean {
-    return this.#isRecorded
-  }
-
   mayAppend(topic: string): boolean {
-    return mayAppend(this.#phase, this.#states.get(topic) ?? (this.#isRecorded ? undefined : 'copy'))
+    return mayAppend(this.#phase, this.#states.get(topic))
   }
 
   isReadOnly(topic: string): boolean {
@@ -102,36 +97,18 @@ export class TargetState {
    * @throws SideError, MigrationRefused
    */
   async claim(list: TopicList): Promise<void> {
-    const { copier, isReadOnly } = this.#options
+    const { copier } = this.#options
     const unknown = () => list.pairs.filter(({ name }) => !this.#states.has(name))
-    // A run that has seen producers in a target below level 7 stays limited when that target is upgraded.
-    if (!this.#isRecorded && this.#phase !== 'copying') return
-    await this.#send({ isStart: !this.#isRecorded, selected: unknown().map(({ name }) => name) })
-    if (!this.#isRecorded && isReadOnly)
-      throw new MigrationRefused(
-        '--read-only needs a target at feature level 7: see `lograft cluster upgrade`',
-      )
-    if (!this.#isRecorded) return await this.watchProducers(list)
+    await this.#send({ isStart: !this.#hasStarted, selected: unknown().map(({ name }) => name) })
     const pairs = unknown()
     if (pairs.length === 0 || this.#phase !== 'copying') return
     const foreign = new Set(await findForeignTopics(copier, { ...list, pairs }))
     await this.#send({ claimed: pairs.map(({ name }) => name).filter((name) => !foreign.has(name)) })
   }
 
-  /** Looks for the records of producers in a target that does not record its first writes itself. @throws SideError */
-  async watchProducers({ pairs }: TopicList): Promise<void> {
-    if (this.#isRecorded || this.#phase !== 'copying') return
-    const { target, copier } = this.#options
-    const written = await target.callCluster('Read on the topics', (cluster) =>
-      cluster.retry('the ends of the partitions', () => copier.findWritten(sharedPartitions(pairs))),
-    )
-    for (const { topic } of written) this.#states.set(topic, 'written')
-    if (written.length > 0) this.#phase = 'switching'
-  }
-
   /** Tells the target how old the copy is. @throws SideError, MigrationRefused */
   async report(outcome: Pick<Report, 'hasAgreed' | 'problems'> = {}): Promise<void> {
-    if (this.#isRecorded) await this.#send(outcome)
+    if (this.#hasStarted) await this.#send(outcome)
   }
 
   get #live(): string {
@@ -144,12 +121,10 @@ export class TargetState {
       const { target } = this.#options
       const id = target.migrationId
       if (id === null) return
-      const request = target.callCluster('ClusterAction on the cluster', (cluster) =>
+      const response = await target.callCluster('ClusterAction on the cluster', (cluster) =>
         cluster.retry('the state of the migration', () => this.#request(cluster, id, report)),
       )
-      const response = await nullOn(this.#isRecorded ? [] : ['UNSUPPORTED_VERSION'], request)
-      if (response === null) return
-      this.#isRecorded = true
+      this.#hasStarted = true
       this.#states = new Map(response.topics.map(({ name, state }) => [name, copyStateOf(state)]))
       this.#phase = migrationPhaseOf([...this.#states.values()], response.isPromoted)
       if (this.#phase !== 'ended') return

@@ -1,7 +1,7 @@
 /** Mistakes of plain JavaScript are refused by name before any request, unless an earlier release worked in spite of them. */
 import t, { type Test } from 'tap'
 import { Client } from '../../../client/client.ts'
-import { createClient, createImpatientClient, warningLogger } from '../create-client.ts'
+import { createClient, createImpatientClient } from '../create-client.ts'
 import { ScriptedBroker } from '../scripted-broker.ts'
 import { simulated } from '../simulated.ts'
 
@@ -57,6 +57,9 @@ t.test('settings and records', async (t) => {
     [() => new Client({ bootstrap, logger: wrong(() => {}) }), /logger must have the functions/],
     [() => client.producer({ compression: 'gzip', compressionLevel: 10 }), /from -1 to 9, not 10/],
     [() => client.producer({ compression: 'gzip', compressionLevel: wrong('1') }), /from -1 to 9, not '1'/],
+    [() => client.producer({ compression: 'gzip', compressionLevel: Number.NaN }), /from -1 to 9, not NaN/],
+    [() => client.admin().createTopics([{ name: 'a', configs: wrong([]) }]), /configs must be an object/],
+    [() => client.admin().createTopics([{ name: 'a', configs: wrong(false) }]), /configs must be an object/],
     [() => client.producer({ acks: wrong('1') }), /not '1'/],
     [() => client.producer().sendAll(wrong({ topic: 'a', messages: [] })), /sendAll: expected a list/],
     [() => send({ partition: '0' }), /not '0'/],
@@ -64,29 +67,21 @@ t.test('settings and records', async (t) => {
   ])
 })
 
-t.test('arguments that earlier releases accepted still work, and an ignored option is logged', async (t) => {
-  await simulated({}, async ({ connect }) => {
-    const { logger, warnings } = warningLogger()
-    const client = connect('lenient', { logger })
+t.test('an admin call refuses an unknown option', async (t) => {
+  await simulated({}, async ({ client }) => {
     const admin = client.admin()
-    await admin.createTopics([
-      { name: 'a', partitions: 1, configs: wrong([]) },
-      { name: 'b', configs: wrong(false) },
-    ])
-    await admin.createPartitions('a', 2, wrong({ dryRun: false }))
-    await admin.alterConfigs({ type: 'topic', name: 'a' }, { 'retention.ms': '1' }, wrong({ timeoutMs: 1 }))
-    await admin.awaitReassignments([], wrong({ timeout: 1 }))
-    await admin.findHangingTransactions(wrong({ topic: 'a' }))
-    await admin.listTopics(wrong({ dryRun: true }))
-    await client
-      .producer({ compression: 'gzip', compressionLevel: Number.NaN })
-      .send({ topic: 'a', value: 'x' })
-    t.match(warnings, [
-      /ignored: createPartitions: there is no option 'dryRun'/,
-      /alterConfigs: there is no option 'timeoutMs'/,
-      /did you mean 'timeoutMs'/,
-      /did you mean 'topics'/,
-      /listTopics: there is no option 'dryRun'/,
+    const jobs = { type: 'topic', name: 'jobs' } as const
+    await expectRefused(t, [
+      [() => admin.createPartitions('jobs', 2, wrong({ dryRun: false })), /there is no option 'dryRun'/],
+      [
+        () => admin.alterConfigs(jobs, { 'retention.ms': '1' }, wrong({ timeoutMs: 1 })),
+        /no option 'timeoutMs'/,
+      ],
+      [() => admin.updateFeatures({}, wrong({ validate: true })), /there is no option 'validate'/],
+      [() => admin.decommission(1, wrong({ waveSize: 1 })), /there is no option 'waveSize'/],
+      [() => admin.awaitReassignments([], wrong({ timeout: 1 })), /did you mean 'timeoutMs'/],
+      [() => admin.findHangingTransactions(wrong({ topic: 'jobs' })), /did you mean 'topics'/],
+      [() => admin.listTopics(wrong({ dryRun: true })), /there is no option 'dryRun'/],
     ])
   })
 })
@@ -100,8 +95,9 @@ t.test(
       throw new Error('the log is full')
     }
     const client = createClient(t, broker.bootstrap, { logger: wrong({ debug }) })
-    t.match(await client.producer().send({ topic: 'a', value: 'x' }), { offset: 0 })
-    await client.admin().listTopics(wrong({ all: true }))
-    t.match(emitted.args(), [[/no option 'all'/, 'LograftWarning']])
+    const producer = client.producer()
+    t.match(await producer.send({ topic: 'a', value: 'x' }), { offset: 0 })
+    await producer.send(wrong({ topic: 'a', value: 'x', jobId: 1 }))
+    t.match(emitted.args(), [[/'jobId' is no option/, 'LograftWarning']])
   },
 )

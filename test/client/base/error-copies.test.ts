@@ -34,15 +34,6 @@ t.test('every error has the same classes in a minified copy', async (t) => {
   }
 })
 
-t.test('the errors of a minified copy of 0.9 are recognized by their names', async (t) => {
-  class A extends Error {}
-  Object.defineProperty(A.prototype, Symbol.for('lograft.KafkaError'), { value: true })
-  const classesFor = (name: string) => classesOf(Object.assign(new A(), { name }), original)
-  t.strictSame(classesFor('RejectRecord'), ['KafkaError', 'RejectRecord'])
-  t.strictSame(classesFor('AbortError'), ['Aborted', 'KafkaError'])
-  t.strictSame(classesFor('Unknown'), ['KafkaError'])
-})
-
 t.test("an application's subclasses are not confused by their minified names", async (t) => {
   const error = new (class A extends minified.InvalidArgument {})('wrong')
   t.ok(error instanceof original.InvalidArgument)

@@ -53,7 +53,7 @@ export async function administration(
   t.match(await admin.deleteRecords([{ topic, partition: 0, before: 60 }]), [
     { partition: 0, lowWatermark: 60 },
   ])
-  t.match(await admin.findOffsets([{ topic, partition: 0, at: 'beginning' }]), [{ offset: 60 }])
+  t.match(await admin.listOffsets([{ topic, partition: 0, at: 'beginning' }]), [{ offset: 60 }])
   t.match(await admin.deleteRecords([{ topic, partition: 0, before: 'end' }]), [{ lowWatermark: 100 }])
   t.equal(
     (await failure(admin.deleteRecords([{ topic, partition: 0, before: 200 }]))).code,

@@ -10,7 +10,6 @@ import {
   type ShareConsumerOptions,
   type ShareHandler,
 } from '../../../client/client.ts'
-import { leasesLevel } from '../../../src/protocol/leases.ts'
 import { until } from '../../support/until.ts'
 import { failure } from '../failure.ts'
 import { type ContractContext, readAll, values } from './context.ts'
@@ -30,7 +29,7 @@ export async function shareGroups(t: Test, context: ContractContext): Promise<vo
   const { client, admin, newTopic, fill } = context
   // Some of the tests wait for locks to expire.
   t.jobs = 16
-  const hasLeases = (findFeatureLevel(await admin.describeFeatures())?.level ?? 0) >= leasesLevel
+  const hasLeases = findFeatureLevel(await admin.describeFeatures()) !== undefined
 
   function work(t: Test, topic: string, handler: ShareHandler, options: Partial<ShareConsumerOptions> = {}) {
     const acknowledgements: Acknowledgement[] = []

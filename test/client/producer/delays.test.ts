@@ -3,7 +3,6 @@ import t, { type Test } from 'tap'
 import { string } from '../../../client/base/serdes.ts'
 import type { ProducerRecord } from '../../../client/client.ts'
 import type { ClusterOptions } from '../../../src/testkit/embedded/embedded.ts'
-import { RealTimeCluster } from '../../support/real-time-cluster.ts'
 import { clientFor, clusterFor, valuesOf } from '../../testkit/embedded/fixture.ts'
 import { fixture, numbers, values } from './fixture.ts'
 
@@ -162,19 +161,6 @@ t.test('Kafka gets no delayed record, but the others, and a copied header', asyn
   t.match(await send(), expected, 'with an open connection')
   t.strictSame(values(broker), ['a', 'c', 'a', 'c'])
   t.match(await send(client.producer({ acks: 0 })), expected)
-})
-
-t.test('an earlier feature level refuses the option and the header', async (t) => {
-  const cluster = await RealTimeCluster.start(t, 1, { controllers: 1, settings: { featureLevelMax: 4 } })
-  const producer = cluster.client().producer()
-  const job = { value: 'a', delayMs: hour }
-  const unsupported = { code: 'UNSUPPORTED_VERSION' }
-  await t.rejects(producer.send({ topic, ...job }), unsupported)
-  await t.rejects(producer.append({ topic, partition: 0, expectedOffset: 0, records: [job] }), unsupported)
-  await t.rejects(
-    producer.send({ topic, value: 'a', headers: { [name]: `${Date.now() + hour}` } }),
-    /level 5/,
-  )
 })
 
 t.test('a batch with a delayed record stays within 64 KiB', async (t) => {

@@ -1,18 +1,39 @@
 // @slow
-/** The share consumer with brokers that grant no leases, as Apache Kafka and lograft below level 6. */
+/** The share consumer with brokers that grant no leases, such as Apache Kafka. */
 import { once } from 'node:events'
 import t from 'tap'
 import { type JobHandler, PostponeRecord, type ShareHandler } from '../../../client/client.ts'
 import { errorCode } from '../../../src/base/error-codes.ts'
-import { defaultKnobs } from '../../../src/config/knobs.ts'
+import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
 import { ShareAcknowledge } from '../../../src/protocol/apis/share-acknowledge.ts'
-import { leasesLevel } from '../../../src/protocol/leases.ts'
+import { ShareFetch } from '../../../src/protocol/apis/share-fetch.ts'
+import { levelFeatureName } from '../../../src/protocol/apis/update-features.ts'
 import { Interceptor } from '../interceptor.ts'
-import { simulated } from '../simulated.ts'
+import { simulated as simulatedLograft } from '../simulated.ts'
 import { configure, fail, work } from './work.ts'
 
-// @isolated lowers the feature level of every broker in the process
-defaultKnobs.featureLevelMax = leasesLevel - 1
+/** Hides that the broker is lograft, and drops the request for leases, which Kafka ignores. */
+function withoutLeases(): Interceptor {
+  const interceptor = new Interceptor()
+  interceptor.on(ApiVersions, async (_, forward) => {
+    const response = await forward()
+    const isKafkas = ({ name }: { name: string }) => name !== levelFeatureName
+    return {
+      ...response,
+      supportedFeatures: response.supportedFeatures.filter(isKafkas),
+      finalizedFeatures: response.finalizedFeatures.filter(isKafkas),
+    }
+  })
+  interceptor.on(ShareFetch, (request, forward) => forward({ ...request, wantsLeases: false }))
+  return interceptor
+}
+
+const simulated: typeof simulatedLograft = (options, scenario) =>
+  simulatedLograft(options, (stage) => {
+    const connect: typeof stage.connect = (clientId, more) =>
+      stage.connect(clientId, { transport: withoutLeases().transport, ...more })
+    return scenario({ ...stage, connect, client: connect() })
+  })
 
 t.test('the signal is aborted as soon as the broker is gone, and the record comes again', async (t) => {
   await simulated({}, async ({ cluster, client, send, until }) => {
@@ -49,7 +70,7 @@ t.test(
 t.test('a refused renewal aborts the handler, and the record comes again', async (t) => {
   await simulated({}, async ({ connect, send, until }) => {
     await send(1)
-    const interceptor = new Interceptor()
+    const interceptor = withoutLeases()
     interceptor.on(ShareAcknowledge, async ({ isRenewAck }, forward) => {
       const response = await forward()
       if (isRenewAck) {
@@ -77,7 +98,6 @@ t.test('a member that may not read the delivery limit warns, and assumes the def
     await until(() => results.length === 4)
     t.same(results, ['0#1 released', '0#2 released', '0#3 released', '0#4 rejected'])
     t.match(logged[0], /share.delivery.count.limit of group g cannot be read and is assumed to be 5/)
-    t.match(logged[1], /unknown whether topic dead keeps dead letters/)
     t.match(logged.join('\n'), /if it is set, a failed record gets a second dead letter from the broker/)
     t.equal((await cluster.records('dead')).length, 1)
   })

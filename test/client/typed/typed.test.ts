@@ -90,7 +90,7 @@ t.test(
     const patient = typed.consumer({
       topics: [topic],
       ...read,
-      undecodable: ({ code }, { offset }) => void aside.push([code, offset]),
+      onDeserializationError: ({ code }, { offset }) => void aside.push([code, offset]),
     })
     t.same(
       (await all(patient)).map(({ value }) => value),

@@ -148,7 +148,7 @@ t.test('invalid command lines', async (t) => {
     [['cluster', 'transfer-leadership', 't', '0', '--from', '1'], /--from means all partitions/],
     [['cluster', 'decommission'], /missing required argument 'ID'/],
     [['cluster', 'decommission', '1', '--concurrent-moves', '0'], /'--concurrent-moves <N>'.*from 1/],
-    [['cluster', 'decommission', '1', '--wave', '0'], /'--wave <N>'.*from 1/],
+    [['cluster', 'decommission', '1', '--concurrent-moves', '0'], /'--concurrent-moves <N>'.*from 1/],
     [['start', '--prot', '1'], /unknown option '--prot'\n\(Did you mean --port\?\)/],
     [['start', '--port', '65536'], /'--port <PORT>'.*from 0 to 65535/],
     [['start', '--node-id', '-1'], /'--node-id <ID>'/],

@@ -3,7 +3,6 @@
 
 import t, { type Test } from 'tap'
 import { Admin, Cluster, Snapshots } from '../../../client/internal.ts'
-import { defaultKnobs } from '../../../src/config/knobs.ts'
 import {
   migrationOfVersion,
   migrationParameter,
@@ -222,33 +221,24 @@ t.test(
   },
 )
 
-for (const featureLevelMax of [6, 7]) {
-  t.test(
-    `at level ${featureLevelMax}, one producer protects all topics, and the others still get records`,
-    async (t) => {
-      t.intercept(defaultKnobs, 'featureLevelMax', { value: featureLevelMax, enumerable: true })
-      const sides = await twoTopics(t)
-      const { source, target } = sides
-      const { migration, output } = follow(t, sides)
-      await until('all is copied', () => migration.progress().caughtUp === 2)
-      await target.send(['live'])
-      await until('the command has noticed', () => output().includes('orders was written to'))
-      const restarted = follow(t, sides)
-      await source.admin.deleteRecords([{ ...customers, before: 1 }])
-      await source.admin.createTopics([{ name: 'late', partitions: 1 }])
-      await until('the second command has noticed', () =>
-        restarted.output().includes('orders was written to'),
-      )
-      for (const end of [2, 3, 4]) {
-        await addCustomer(source)
-        await until('the record is copied', async () => (await customersAt(target, 'end')) === end)
-      }
-      t.equal(await customersAt(target, 'beginning'), 0)
-      t.equal((await target.admin.listTopics()).length, 2)
-      if (featureLevelMax === 6) await t.rejects(migrate(sides, { isReadOnly: true }), /feature level 7/)
-    },
-  )
-}
+t.test('one producer protects all topics, and the others still get records', async (t) => {
+  const sides = await twoTopics(t)
+  const { source, target } = sides
+  const { migration, output } = follow(t, sides)
+  await until('all is copied', () => migration.progress().caughtUp === 2)
+  await target.send(['live'])
+  await until('the command has noticed', () => output().includes('orders was written to'))
+  const restarted = follow(t, sides)
+  await source.admin.deleteRecords([{ ...customers, before: 1 }])
+  await source.admin.createTopics([{ name: 'late', partitions: 1 }])
+  await until('the second command has noticed', () => restarted.output().includes('orders was written to'))
+  for (const end of [2, 3, 4]) {
+    await addCustomer(source)
+    await until('the record is copied', async () => (await customersAt(target, 'end')) === end)
+  }
+  t.equal(await customersAt(target, 'beginning'), 0)
+  t.equal((await target.admin.listTopics()).length, 2)
+})
 
 t.test('offsets and deletions wait for the records after an open transaction in another topic', async (t) => {
   const sides = await twoTopics(t)

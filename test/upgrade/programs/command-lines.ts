@@ -37,7 +37,9 @@ export function usageBreaks(released: Command, current: Command): string[] {
     if (now === undefined) return [`${name} is missing`]
     const without = (items: string[], others: string[]) => items.filter((item) => !others.includes(item))
     return [
-      ...without(flagsOf(old), flagsOf(now)).map((flag) => `${name} lacks ${flag}`),
+      ...without(flagsOf(old.options.filter(({ hidden }) => !hidden)), flagsOf(now.options)).map(
+        (flag) => `${name} lacks ${flag}`,
+      ),
       ...without(requiredOf(now), requiredOf(old)).map((what) => `${name} requires ${what}`),
       ...lostChoices(old, now).map((choice) => `${name} lacks ${choice}`),
     ]
@@ -51,7 +53,7 @@ function commandsOf(command: Command, path = 'lograft'): Map<string, Command> {
   return new Map([[path, command], ...below])
 }
 
-function flagsOf({ options }: Command): string[] {
+function flagsOf(options: Command['options']): string[] {
   return options.flatMap(({ short, long, required, optional }) => {
     const values = optional ? ['', ' VALUE'] : [required ? ' VALUE' : '']
     return [short ?? [], long ?? []].flat().flatMap((flag) => values.map((value) => flag + value))

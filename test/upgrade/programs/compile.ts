@@ -33,9 +33,10 @@ export function writePrograms(directory: string, checkout: string, blocks: reado
     if (name.endsWith('.mjs'))
       write(path, readFileSync(join(directory, path), 'utf8').replaceAll('?.#', '.#'))
   }
-  const typeTests = readdirSync(join(checkout, 'test/types')).map((name) =>
-    join(checkout, 'test/types', name),
-  )
+  // That file uses every export, also those that the manual does not show.
+  const typeTests = readdirSync(join(checkout, 'test/types'))
+    .filter((name) => name !== 'released-names.ts')
+    .map((name) => join(checkout, 'test/types', name))
   for (const file of [...typeTests, join(root, 'test/types', doubles)]) {
     const code = readFileSync(file, 'utf8')
     write(

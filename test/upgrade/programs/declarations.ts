@@ -7,6 +7,23 @@ import { compareDeclarations, type EntryPoints } from './type-breaks.ts'
 
 /** Changes to the types of the previous release that affect no program of its manual. The changelog lists them. */
 const undocumented = new Set([
+  ...'Done FoundOffset RecordPlace asKafkaError expectNone present refused throwFailures'
+    .split(' ')
+    .map((name) => `${name} of lograft/client is not exported`),
+  ...[
+    'TypedClient.consumer(options)',
+    'TypedClient.snapshots.consumer(options)',
+    'TypedConsumerOptions',
+    'TypedSnapshots.consumer(options)',
+  ].map((owner) => `${owner}.undecodable is missing`),
+  'Admin.findOffsets is missing',
+  'Clock.cpuWaitMs is missing',
+  'Clock.isAdvanced is missing',
+  'DecommissionOptions.waveSize is missing',
+  'Disk.isBusy is missing',
+  'Faulted.door is missing',
+  'Figures.aheadBytes is missing',
+  'SerdeContext.warn is missing',
   'BalancerDescription.shortTopics has become required',
   'Connection.raw is missing',
   'File.prefetch is missing',

@@ -52,12 +52,15 @@ export function checkManual(t: Test, { commit, directory, skip }: Release): void
   )
 
   t.test(
-    `all settings of ${commit} exist, and the values in its manual are accepted`,
+    `the settings in the manual of ${commit} exist, and its values are accepted`,
     { skip },
     async (t) => {
       const released = await load<typeof settings>(directory, 'config/settings.js')
       t.strictSame(
-        released.settingNames.filter((name) => !settings.settingNames.includes(name)),
+        released.settingNames.filter(
+          (name) =>
+            !settings.settingNames.includes(name) && pages.some(({ text }) => text.includes(`\`${name}\``)),
+        ),
         [],
       )
       const values = pages.flatMap(settingsOf).filter((value) => accepts(released, value))

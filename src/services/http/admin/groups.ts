@@ -290,13 +290,8 @@ async function progressOf(group: GroupDescription, request: FastifyRequest, repo
     }))
 }
 
-/** A refusal of the coordinator is temporary, unless the feature level is too low. */
+/** A refusal of the coordinator is temporary. */
 function throwProblem(error: unknown): never {
   if (!(error instanceof Refused)) throw error
-  throw new HttpProblem(
-    error.code === 'UNSUPPORTED_VERSION' ? 409 : 503,
-    'Refused by the broker',
-    error.message,
-    error.code,
-  )
+  throw new HttpProblem(503, 'Refused by the broker', error.message, error.code)
 }

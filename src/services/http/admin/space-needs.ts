@@ -13,7 +13,7 @@ export interface DiskContents {
   readonly freeBytes: number
   readonly logBytes: number
   readonly otherBytes: number
-  /** Absent if the broker has not reported, which releases before 0.9 never do. */
+  /** Absent if the broker has not reported. */
   readonly report?: Pick<BrokerStorage, 'plan' | 'keptBytes' | 'keptCopies'> | undefined
 }
 

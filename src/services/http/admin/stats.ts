@@ -93,7 +93,7 @@ export function statsRoutes(
     const admin = caller.client.admin({ timeoutMs: leaderTimeoutMs })
     const [offsets, listed] = await Promise.all([
       offsetsOf(consumedBy(groups.items, topics), reports, caller.client),
-      // Fall back to ListGroups if a live broker has not reported: it may run an earlier release.
+      // Fall back to ListGroups if a live broker has not reported.
       groups.unreported.some(status.isAlive) ? admin.listGroups().catch(noneIfUnavailable) : [],
     ])
     const all = [

@@ -22,7 +22,7 @@ const Broker = Type.Object({
   nodeId: Type.Integer(),
   isReachable: Type.Boolean({ description: 'from the broker that responds' }),
   version: nullableString({
-    description: 'null if it has not reported; other brokers report from feature level 4',
+    description: 'null if it has not reported',
   }),
   diskBytes: nullableInteger({ description: 'of the volume with its data; null if it has not responded' }),
   freeBytes: nullableInteger(),

@@ -260,26 +260,23 @@ export const groupApi = operations('groups', {
   'GET /api/groups/:group/jobs': {
     id: 'getGroupJobs',
     summary: "Count a share group's ready, delayed, active and failed jobs",
-    description:
-      'It lists only the topics with Describe. Groups of other types have none. A cluster below feature level 5 gets 409.',
+    description: 'It lists only the topics with Describe. Groups of other types have none.',
     params: GroupParams,
     responses: { 200: JobCounts },
-    errors: [404, 409],
+    errors: [404],
   },
   'GET /api/groups/:group/next-jobs': {
     id: 'listNextJobs',
     summary: "List a share group's first ready and delayed jobs",
-    description:
-      'It lists only the topics with Describe. Groups of other types have none. A cluster below feature level 6 gets 409.',
+    description: 'It lists only the topics with Describe. Groups of other types have none.',
     params: GroupParams,
     responses: { 200: NextJobs },
-    errors: [404, 409],
+    errors: [404],
   },
   'GET /api/groups/:group/job-history': {
     id: 'getGroupJobHistory',
     summary: "Get the number of a share group's due jobs over the last hour",
-    description:
-      'Unlike the lag, it leaves out delayed jobs. It counts only the topics with Describe, and has points from feature level 6 on.',
+    description: 'Unlike the lag, it leaves out delayed jobs. It counts only the topics with Describe.',
     params: GroupParams,
     responses: { 200: JobHistory },
   },

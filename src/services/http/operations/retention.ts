@@ -77,22 +77,19 @@ const Tombstones = Type.Object(
   { description: 'only with cleanup.policy=compact' },
 )
 
-const Outlook = Type.Object(
-  {
-    oldestAgeMs: nullableInteger({ description: 'of the oldest record; null without records' }),
-    nextDeletionInMs: nullableInteger({
-      description: 'until the oldest segment is deleted; null: not by time, or it is held back',
-    }),
-    heldBy: nullableString({
-      description: "why the oldest records stay, such as 'open transaction' or 'clocks'",
-    }),
-    overdueMs: Type.Integer({
-      description: 'by how much the oldest record has outlived retention.ms and its grace',
-    }),
-    isPrompt: Type.Boolean({ description: 'lograft.retention.prompt' }),
-  },
-  { description: 'absent if the leader runs an older release' },
-)
+const Outlook = Type.Object({
+  oldestAgeMs: nullableInteger({ description: 'of the oldest record; null without records' }),
+  nextDeletionInMs: nullableInteger({
+    description: 'until the oldest segment is deleted; null: not by time, or it is held back',
+  }),
+  heldBy: nullableString({
+    description: "why the oldest records stay, such as 'open transaction' or 'clocks'",
+  }),
+  overdueMs: Type.Integer({
+    description: 'by how much the oldest record has outlived retention.ms and its grace',
+  }),
+  isPrompt: Type.Boolean({ description: 'lograft.retention.prompt' }),
+})
 
 const Snapshots = Type.Array(
   Type.Object({

@@ -66,9 +66,3 @@ export function parseCursor(text: string): Cursor {
     )
   return cursor
 }
-
-/** Parses `0:5,1:7`, the event id that tails had in release 0.2. Returns null for any other text. */
-export function parseOffsetList(text: string): Map<number, number> | null {
-  if (!/^\d{1,9}:\d{1,15}(,\d{1,9}:\d{1,15})*$/.test(text)) return null
-  return new Map(text.split(',').map((pair) => pair.split(':').map(Number) as [number, number]))
-}

@@ -11,7 +11,7 @@ import type { HttpContext } from '../context.ts'
 import type { recordApi } from '../operations/records.ts'
 import { HttpProblem, problemOf } from '../problem.ts'
 import type { OperationRequest } from '../serve.ts'
-import { parseCursor, parseOffsetList, topicTagOf } from './cursor.ts'
+import { parseCursor, topicTagOf } from './cursor.ts'
 import { follow, type TailEvent } from './follow.ts'
 import { type PageSource, readPage } from './page.ts'
 import { boundsOf, Positions } from './positions.ts'
@@ -108,8 +108,7 @@ function tailStart(source: PageSource, request: TailRequest): TailStart {
   const { topic } = reader
   checkStart(query)
   const resumed = request.headers['last-event-id'] || query.cursor
-  const listed = resumed === undefined ? new Map<number, number>() : parseOffsetList(resumed)
-  const cursor = listed === null ? parseCursor(resumed ?? '') : null
+  const cursor = resumed === undefined ? null : parseCursor(resumed)
   const isRecreated = cursor !== null && cursor.topicTag !== topicTagOf(topic.id)
   const positions =
     cursor === null || isRecreated
@@ -127,9 +126,6 @@ function tailStart(source: PageSource, request: TailRequest): TailStart {
     await positions.seek(reader, query, bounds)
     // Read a page backwards and discard it, which moves the positions to before the newest `limit` records.
     if (query.order === 'newest') await readPage(source, positions, bounds, query)
-    for (const [partition, offset] of listed ?? [])
-      if (bounds.ends.has(partition)) positions.set(partition, offset)
-    if (resumed !== undefined) return []
     return (await lateStartsIn(request, bounds)).map((data) => ({ type: 'late-start', data }))
   }
   return { positions, seek }

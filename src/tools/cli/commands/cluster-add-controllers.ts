@@ -16,9 +16,7 @@ export function runClusterAddControllers(ids: readonly number[], flags: ClientFl
   return withClient(flags, async (client) => {
     const admin = client.admin()
     if (findFeatureLevel(await admin.describeFeatures()) === undefined)
-      throw new CommandError(
-        'this is no lograft cluster, or one of an older release: its controllers cannot be added this way',
-      )
+      throw new CommandError('this is no lograft cluster: its controllers cannot be added this way')
     const voters = await votersOf(admin)
     const controllers = [...new Set([...voters, ...ids])].sort((a, b) => a - b)
     const { brokers } = await admin.describeCluster()

@@ -7,12 +7,10 @@ import { type ClientFlags, withClient } from '../with-client.ts'
 
 export interface DecommissionFlags extends ClientFlags, ConfirmFlags {
   readonly concurrentMoves?: number
-  /** The former name of `concurrentMoves`. */
-  readonly wave?: number
 }
 
 export function runClusterDecommission(nodeId: number, flags: DecommissionFlags): Promise<void> {
-  const concurrentMoves = flags.concurrentMoves ?? flags.wave
+  const { concurrentMoves } = flags
   return withClient(flags, async (client) => {
     await confirmOnCluster(`move all replicas off broker ${nodeId}, and remove it permanently?`, flags)
     const admin = client.admin({ signal: interruptSignal() })

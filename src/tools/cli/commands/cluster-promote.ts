@@ -1,8 +1,7 @@
 /** `lograft cluster promote` */
-import { Admin, Cluster, settingsOf } from '../../../../client/internal.ts'
+import { Cluster, settingsOf } from '../../../../client/internal.ts'
 import { isFollowing } from '../../../protocol/migrations.ts'
 import { NameSelection } from '../../migrate/selection.ts'
-import { isReservedTopic } from '../../migrate/topics.ts'
 import { confirmOnCluster } from '../confirm.ts'
 import { copyLines, describeCopies, requestPromotion } from '../copies.ts'
 import { CommandError } from '../errors.ts'
@@ -30,13 +29,7 @@ async function promote(cluster: Cluster, flags: PromoteFlags): Promise<void> {
   const copies = (await describeCopies(cluster))
     .map((copy) => ({ ...copy, topics: copy.topics.filter((name) => selection.has(name)) }))
     .filter(({ topics, state }) => (isEverything || topics.length > 0) && !(isUndo && isFollowing(state)))
-  // A migration of release 0.7 records no copies, so any topic may be one.
-  const topics =
-    copies.length > 0 || isUndo
-      ? copies.flatMap((copy) => copy.topics)
-      : (await new Admin(cluster).listTopics())
-          .map(({ name }) => name)
-          .filter((name) => selection.has(name) && !isReservedTopic(name))
+  const topics = copies.flatMap((copy) => copy.topics)
   const [unmatched] = selection.unmatched(topics)
   if (unmatched !== undefined)
     throw new CommandError(

@@ -163,7 +163,7 @@ interface Observed {
   /** undefined for Apache Kafka. */
   readonly feature: FeatureDescription | undefined
   readonly configs: ReadonlyMap<string, ReplicationConfigs>
-  /** null for Apache Kafka and for earlier releases. */
+  /** null for Apache Kafka. */
   readonly balancer: BalancerDescription | null
   readonly storage: readonly BrokerStorage[]
   readonly vitals: readonly BrokerVitals[]
@@ -269,7 +269,7 @@ function toStatus({
       .map(({ nodeId }) => nodeId),
     growth: growthStatusOf(balancer, new Set(known.keys()), voters),
     balancer: balancer && { state: balancer.state, explanation: balancer.explanation },
-    reassignments: explainReassignments(reassignments, { brokers: cluster.brokers, topics, feature }),
+    reassignments: explainReassignments(reassignments, { brokers: cluster.brokers, topics }),
     throttledTopics: throttledTopicsOf(configs),
   }
 }

@@ -84,8 +84,6 @@ gets only what no other can take, and one that is stopping or out of disk space 
       'the number of partitions that move at the same time (default: 20)',
       concurrentMoves,
     )
-    // The former name of --concurrent-moves.
-    .addOption(new Option('--wave <N>').argParser(concurrentMoves).hideHelp())
     .addOption(yesOption())
     .addHelpText(
       'after',

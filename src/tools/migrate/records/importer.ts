@@ -11,6 +11,7 @@ import {
 import { sizeOf } from '../../../base/bytes.ts'
 import { groupBy } from '../../../base/maps.ts'
 import { ImportRecords } from '../../../protocol/apis/import-records.ts'
+import { lograftLevelMin } from '../../../protocol/apis/update-features.ts'
 import type { HiddenRange } from '../../../records/gaps.ts'
 
 /** The data for one partition in an ImportRecords request. protocol/apis/import-records.ts describes the fields. */
@@ -42,13 +43,13 @@ export class Importer {
     })
   }
 
-  /** Checks that every broker of the target supports ImportRecords, and that the user may call it. */
+  /** Checks that every broker of the target is recent enough, and that the user may call ImportRecords. */
   async checkBrokers(): Promise<void> {
     await this.#cluster.retryAtAllBrokers('the check of the target', async (nodeId) => {
-      if (await this.#cluster.supports(nodeId, ImportRecords)) return await this.#send(nodeId, [])
+      if ((await this.#cluster.levelMax(nodeId)) >= lograftLevelMin) return await this.#send(nodeId, [])
       const message = `broker ${nodeId} of the target cannot append records at given offsets`
       throw new KafkaError('UNSUPPORTED_VERSION', message, {
-        advice: 'every broker of the target must run lograft 0.7 or later',
+        advice: 'every broker of the target must run lograft 0.10 or later',
       })
     })
   }

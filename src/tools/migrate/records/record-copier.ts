@@ -20,15 +20,8 @@ import { type CopyContext, Retries } from './copy-context.ts'
 import { Fetcher } from './fetcher.ts'
 import { Importer } from './importer.ts'
 import { LogClient } from './log-client.ts'
-import { originOf } from './origin.ts'
 import { PartitionMirror } from './partition-mirror.ts'
-import {
-  type ComparisonDepth,
-  CopyProblem,
-  type PartitionComparison,
-  type PartitionProgress,
-} from './reports.ts'
-import { lastBatch } from './verify-copy.ts'
+import type { ComparisonDepth, CopyProblem, PartitionComparison, PartitionProgress } from './reports.ts'
 
 export * from './reports.ts'
 
@@ -92,7 +85,7 @@ export class RecordCopier {
 
   /**
    * Checks that every broker of the target supports importing records, and that the user is allowed to. Writes nothing.
-   * @throws KafkaError: UNSUPPORTED_VERSION for Kafka and for lograft before 0.7, CLUSTER_AUTHORIZATION_FAILED
+   * @throws KafkaError: UNSUPPORTED_VERSION for Kafka and for lograft before 0.10, CLUSTER_AUTHORIZATION_FAILED
    */
   checkTarget(): Promise<void> {
     return this.#context.importer.checkBrokers()
@@ -151,21 +144,6 @@ export class RecordCopier {
         return comparison
       }),
     )
-  }
-
-  /** Returns the partitions whose last record in the target comes from a producer. @throws KafkaError */
-  async findWritten(partitions: readonly TopicPartition[]): Promise<TopicPartition[]> {
-    const { target, verifications } = this.#context
-    const isWritten = async (partition: TopicPartition): Promise<boolean> => {
-      const log = await target.open(partition)
-      if (log.end === this.#copies.get(partitionName(partition))?.progress.targetEnd) return false
-      const last = await verifications.run(() => lastBatch(log))
-      return last !== null && originOf(last) === null
-    }
-    const verdicts = await Promise.all(partitions.map(isWritten)).catch((error: unknown) => {
-      throw error instanceof CopyProblem ? error.cause : error
-    })
-    return partitions.filter((_, at) => verdicts[at])
   }
 
   /** Invalidates the cached metadata, because a cached topic id would hide that the topic was re-created. */

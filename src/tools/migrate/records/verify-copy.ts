@@ -77,7 +77,7 @@ export async function verifyStart({ source, target }: LogPair, hasRecords: boole
  * Finds the last batch with records. Many offsets without records may follow that batch, so the search goes backward
  * from the end in doubling steps, and then bisects.
  */
-export async function lastBatch(log: OpenedLog): Promise<Buffer | null> {
+async function lastBatch(log: OpenedLog): Promise<Buffer | null> {
   let last: Buffer | null = null
   // Invariant: any batch with records after `last` lies in [low, high).
   let [low, high] = [log.start, log.end]

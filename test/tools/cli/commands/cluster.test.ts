@@ -286,7 +286,9 @@ t.test('decommission', async (t) => {
   })
   t.match((await replicasOf('kept'))[2]?.includes(4), false, 'partitions with a leader have moved')
   await fourth.start()
-  t.match(await json('cluster', 'decommission', '4', '--wave', '1'), [{ nodeId: 4, decommissioned: true }])
+  t.match(await json('cluster', 'decommission', '4', '--concurrent-moves', '1'), [
+    { nodeId: 4, decommissioned: true },
+  ])
   t.match(await fails('4'), [1, /broker 4 was already removed from this cluster/])
   await fourth.stop()
   const places = await replicasOf('kept')
