@@ -344,7 +344,7 @@ export class SerdeUnavailable extends KafkaError {
 
 /**
  * The schema registry refused a request or did not respond. `status` is the HTTP status and `errorCode` the
- * registry's own; both are 0 when there was no response.
+ * registry's own; both are 0 when there was no response. A serde reports a 4xx as 502, with the original as `cause`.
  */
 export class RegistryFailed extends KafkaError {
   override name = 'RegistryFailed'

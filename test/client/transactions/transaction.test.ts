@@ -317,7 +317,7 @@ t.test('records with types', async (t) => {
   t.match(sent, { topic: 'orders', partition: 0, offset: 0 })
   const failed = producer.transaction((transaction) => {
     void transaction.send('orders', { id: 2 }, { partition: 0 })
-    void transaction.send('orders', { id: 3n as never }, { partition: 0 })
+    void transaction.send('orders', { id: NaN }, { partition: 0 })
   })
   await t.rejects(failed, { code: 'SERDE_FAILED' })
   t.strictSame(ended, [true])
