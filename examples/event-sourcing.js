@@ -17,7 +17,12 @@ const withdraw = (amount) => (balance) => {
 // For a real cluster, drop `startCluster` and pass the addresses of your brokers as `bootstrap`.
 const cluster = await startCluster()
 const client = new Client({ bootstrap: cluster.bootstrap })
-const open = () => client.table('accounts', { initial: () => 0, evolve, snapshot: { every: 3 } })
+const open = () =>
+  client.table('accounts', {
+    initial: () => 0,
+    evolve,
+    snapshot: { name: 'balances', keepHistory: true, every: 3 },
+  })
 
 const [one, other] = [await open(), await open()]
 await one.update('ada', () => [{ type: 'deposited', amount: 100 }])
@@ -29,7 +34,7 @@ console.log(`three concurrent withdrawals of 40 from 100: ${outcomes.sort().join
 await one.close()
 await other.close()
 
-const [snapshot] = await client.snapshots.list('accounts')
+const [snapshot] = await client.snapshots.list('accounts', { name: 'balances' })
 console.log(`a snapshot covers ${snapshot?.offset} events`)
 console.log(`a new instance starts from it, with a balance of ${(await open()).get('ada')}`)
 

@@ -92,8 +92,7 @@ function avroSerde<T, I>(
   if (!['auto', 'bigint', 'number'].includes(longs))
     throw new InvalidArgument(`longs must be 'auto', 'bigint' or 'number', not '${longs}'`)
   const notation = { ...javaScriptNotation(logicalTypes, longs), rejectsUnknownFields: !ignoreUnknownFields }
-  const own = schema === undefined ? null : ownSchema(schema, references, notation, bytesLengthPrefix)
-  const format: SchemaFormat = {
+  const formatOf = (own: ReturnType<typeof ownSchema> | null): SchemaFormat => ({
     schemaType: 'AVRO',
     writer: own,
     async readerOf(text, referencesOfWriter) {
@@ -104,8 +103,10 @@ function avroSerde<T, I>(
         return read(payload)
       }
     },
-  }
-  return new RegistrySerde<T>(registry, format, options)
+    withSchema: (text, used) => formatOf(ownSchema(text, used, notation, bytesLengthPrefix)),
+  })
+  const own = schema === undefined ? null : ownSchema(schema, references, notation, bytesLengthPrefix)
+  return new RegistrySerde<T>(registry, formatOf(own), options)
 }
 
 /** @throws InvalidArgument */

@@ -22,6 +22,7 @@ import {
   schemaTextOf,
 } from '../registry/registry-serde.ts'
 import type { SchemaRegistry } from '../registry/schema-registry.ts'
+import { declaredFieldsFormat } from './declared-fields.ts'
 
 /** A JSON Schema, or its text. */
 export type JsonSchemaSource = object | boolean | string
@@ -93,6 +94,7 @@ function formatOf(
     schemaType: 'JSON',
     writer: { schema: document.text, write },
     readerOf: () => (isStandardSchema(schema) ? read : readAndCheck),
+    withSchema: declaredFieldsFormat,
   }
 }
 

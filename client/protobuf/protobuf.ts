@@ -116,6 +116,7 @@ function formatOf(schema: string, options: ProtobufOptions, longs: ProtobufLongs
   let indexes: Uint8Array | undefined
   return {
     schemaType: 'PROTOBUF',
+    withSchema: (text, references) => formatOf(text, { message: expected, references }, longs),
     writer: {
       schema,
       write(value) {

@@ -4,15 +4,15 @@ import { messageOf } from '../../src/base/errors.ts'
 import { BoundedMap } from '../../src/base/maps.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { InvalidArgument, KafkaError, RegistryFailed, SerdeFailed } from '../base/errors.ts'
+import { isPromise } from '../base/is-promise.ts'
 import { checkOptions } from '../base/options.ts'
 import { requireBytes, type Serde, type SerdeContext } from '../base/serdes.ts'
-import type { RegisteredSchema, SchemaReference, SchemaRegistry, SchemaType } from './schema-registry.ts'
+import { type GuardContext, guardSlot, LaterFields } from './later-fields.ts'
+import type { Read, ReferencedSchema, SchemaFormat, SchemaWriter } from './schema-format.ts'
+import type { RegisteredSchema, SchemaReference, SchemaRegistry } from './schema-registry.ts'
 import { framingOf, headerBytes, writeHeader } from './wire-format.ts'
 
-/** A registered schema that the serde's schema refers to. */
-export interface ReferencedSchema<S> extends SchemaReference {
-  readonly schema: S
-}
+export type { Read, ReferencedSchema, SchemaFormat }
 
 /** The options of `avro`, `protobuf` and `jsonSchema`. */
 export interface RegistrySerdeOptions<S> {
@@ -33,23 +33,6 @@ export interface RegistrySerdeOptions<S> {
   readonly register?: boolean
   /** The number of writers' schemas in the cache. Defaults to 1,000. */
   readonly writersMax?: number
-}
-
-/** Decodes the bytes after the header. */
-export type Read = (payload: Buffer, context?: SerdeContext) => unknown
-
-interface SchemaWriter {
-  readonly schema: string
-  /** Leaves `headerBytes` free at the start. */
-  write(value: unknown): Buffer | Promise<Buffer>
-}
-
-export interface SchemaFormat {
-  readonly schemaType: SchemaType
-  /** null for a serde that only reads. */
-  readonly writer: SchemaWriter | null
-  /** @param references resolves with all that the writer's schema refers to, each after those that it uses */
-  readerOf(schema: string, references: () => Promise<ReferencedSchema<string>[]>): Read | Promise<Read>
 }
 
 const formatNames = { AVRO: 'an Avro', PROTOBUF: 'a Protobuf', JSON: 'a JSON' } as const
@@ -83,6 +66,8 @@ export class RegistrySerde<T> implements Serde<T> {
   readonly #ids = { key: new Map<string, number>(), value: new Map<string, number>() }
   /** By the id or GUID of the writer's schema, and its subject where that names a context. */
   readonly #readers: BoundedMap<number | string, Read>
+  /** null for a serde that only reads. */
+  readonly #laterFields: LaterFields | null
 
   constructor(registry: SchemaRegistry, format: SchemaFormat, options: RegistrySerdeOptions<unknown>) {
     if (typeof registry?.schema !== 'function')
@@ -90,7 +75,11 @@ export class RegistrySerde<T> implements Serde<T> {
     this.#registry = registry
     this.#format = format
     this.#options = options
-    this.#readers = new BoundedMap(options.writersMax ?? 1_000)
+    const { writersMax = 1_000 } = options
+    this.#readers = new BoundedMap(writersMax)
+    const { writer, schemaType } = format
+    const own = writer && { schema: writer.schema, schemaType, references: this.#ownReferences }
+    this.#laterFields = own && new LaterFields(registry, format, own, writersMax)
   }
 
   serialize(value: T, context: SerdeContext): Buffer | Promise<Buffer> {
@@ -116,7 +105,7 @@ export class RegistrySerde<T> implements Serde<T> {
     return writeHeader(bytes, id)
   }
 
-  deserialize(encoded: Buffer | null, context?: SerdeContext): T | Promise<T> {
+  deserialize(encoded: Buffer | null, context?: GuardContext): T | Promise<T> {
     const framing = framingOf(context?.part ?? 'value', requireBytes(encoded), context?.headers ?? [])
     if (framing === null)
       throw new SerdeFailed('the bytes were not written by a schema registry client: the first byte is not 0')
@@ -124,22 +113,43 @@ export class RegistrySerde<T> implements Serde<T> {
     const named = context === undefined ? undefined : this.#options.subject?.(context)
     const subject = named?.startsWith(':.') === true ? named : undefined
     const read = this.#readers.get(readerKey(id, subject))
-    if (read !== undefined) return decode(framed, id, read, context)
-    return this.#reader(id, subject).then((found) => decode(framed, id, found, context), failAsGateway)
+    const value =
+      read === undefined
+        ? this.#reader(id, subject).then((found) => decode<T>(framed, id, found, context), failAsGateway)
+        : decode<T>(framed, id, read, context)
+    const slot = context?.[guardSlot]
+    if (slot === undefined) return value
+    const written = { id, payload: framed.subarray(headerBytes), writer: () => this.#writerOf(id, subject) }
+    const visit = (decoded: T): T | Promise<T> =>
+      this.#laterFields
+        ?.visit(slot, named ?? `${context?.topic}-value`, written)
+        ?.then(() => decoded, failAsGateway) ?? decoded
+    return isPromise(value) ? Promise.resolve(value).then(visit) : visit(value as T)
+  }
+
+  get #ownReferences(): SchemaReference[] {
+    return (this.#options.references ?? []).map(({ schema: _, ...reference }) => reference)
   }
 
   async #schemaId(subject: string, schema: string): Promise<number> {
     const { register = true } = this.#options
-    const references = (this.#options.references ?? []).map(({ schema: _, ...reference }) => reference)
+    const references = this.#ownReferences
     const { schemaType } = this.#format
     return await (register
       ? this.#registry.register(subject, schema, references, schemaType)
       : this.#registry.lookup(subject, schema, references, schemaType))
   }
 
-  async #reader(id: number | string, subject: string | undefined): Promise<Read> {
+  async #writerOf(id: number | string, subject: string | undefined) {
     const registry = this.#registry
-    const writer = await (typeof id === 'number' ? registry.schema(id, subject) : registry.schemaByGuid(id))
+    const registered = await (typeof id === 'number'
+      ? registry.schema(id, subject)
+      : registry.schemaByGuid(id))
+    return { registered, references: () => this.#referencesOf(registered, new Set()) }
+  }
+
+  async #reader(id: number | string, subject: string | undefined): Promise<Read> {
+    const { registered: writer, references } = await this.#writerOf(id, subject)
     const { schemaType } = this.#format
     if (writer.schemaType !== schemaType)
       throw new SerdeFailed(
@@ -147,7 +157,7 @@ export class RegistrySerde<T> implements Serde<T> {
       )
     let read: Read
     try {
-      read = await this.#format.readerOf(writer.schema, () => this.#referencesOf(writer, new Set()))
+      read = await this.#format.readerOf(writer.schema, references)
     } catch (cause) {
       // The record is not at fault when the registry is unavailable.
       if (cause instanceof KafkaError) throw cause

@@ -56,8 +56,6 @@ export async function discardSnapshot(
   const request = { topicId, index: partition, offset, uploadId: snapshot.uploadId }
   const attempt = async (timeoutMs: number): Promise<void> => {
     const { leader } = await cluster.metadata.leader(snapshotsTopicOf(name), partition)
-    if (!(await cluster.supports(leader, DiscardSnapshot)))
-      throw new BrokerRefused('UNSUPPORTED_VERSION', what, 'that needs lograft 0.8', 'upgrade the cluster')
     // The broker copies the remaining snapshots, which may take longer than an ordinary request.
     const { errorCode, errorMessage } = await cluster.request(leader, DiscardSnapshot, request, { timeoutMs })
     if (errorCode !== 0) throw new BrokerRefused(errorName(errorCode), what, errorMessage, '')

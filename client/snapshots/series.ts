@@ -14,22 +14,16 @@ import {
 } from '../../src/protocol/snapshot-series.ts'
 import type { StalledHold } from '../../src/protocol/stalled-holds.ts'
 import { describeValue } from '../base/describe-value.ts'
-import {
-  asKafkaError,
-  BrokerRefused,
-  expectNoError,
-  InvalidArgument,
-  type KafkaError,
-} from '../base/errors.ts'
+import { asKafkaError, BrokerRefused, expectNoError, InvalidArgument } from '../base/errors.ts'
 import { mapConcurrently } from '../base/map-concurrently.ts'
 import { checkWholeNumber } from '../base/options.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { SnapshottedTopic } from './snapshotted-topic.ts'
-import { findSnapshots, logStartOf, type StoredSnapshot } from './stored-snapshots.ts'
+import { logStartOf, type StoredSnapshot } from './stored-snapshots.ts'
 
 export interface SnapshotName {
-  /** Keeps the snapshots apart from those of other applications. Defaults to 'default'. Others need feature level 8. */
+  /** Keeps the snapshots apart from those of other applications. Defaults to 'default'. */
   readonly name?: string
   /** Keeps them apart from those of other releases of the application. Defaults to 1. */
   readonly version?: number
@@ -47,8 +41,6 @@ export interface StoredSeries
 
 export interface PartitionSeries {
   readonly partition: number
-  /** False for a cluster below feature level 8, which has one series at most. */
-  readonly hasNames: boolean
   /** The log start offset before the series were listed. */
   readonly logStart: number
   /** The series are ordered by their last use, with the most recent one at the end. */
@@ -62,7 +54,6 @@ export type SeriesChange = Omit<RequestInput<typeof AlterSnapshots>, 'topicId' |
 
 /** The broker may check or copy a large snapshot, which must not delay the other requests of the client. */
 const purpose = 'snapshots'
-const noTerms = { fingerprint: '', keepsHistory: false, disputedFrom: -1, usedAtMs: 0, unusedMs: 0 }
 
 /** Returns null if neither a name nor a version is given. @throws InvalidArgument */
 export function seriesIdOf({
@@ -96,20 +87,14 @@ export async function describeSeries(
   const logStart = await logStartOf(cluster, place)
   const described = await cluster.retryUntilTopicExists(what, async () => {
     const { leader } = await cluster.metadata.leader(snapshotsTopicOf(topic.name), partition)
-    if (!(await cluster.supports(leader, DescribeSnapshots))) return null
     const response = await cluster.request(leader, DescribeSnapshots, {
       topicId: topic.topicId,
       index: partition,
     })
-    if (errorName(response.errorCode) === 'UNSUPPORTED_VERSION') return null
     expectNoError(response.errorCode, what, response.errorMessage)
     return response
   })
-  const unnamed = described === null ? await findSnapshots(cluster, topic, [partition]) : []
-  const found =
-    described?.series ??
-    (unnamed.length === 0 ? [] : [{ ...noTerms, name: defaultName, version: 1, snapshots: unnamed }])
-  const series = found.map((one) => {
+  const series = described.series.map((one) => {
     const { name, version } = one
     const source = { ...place, name, version, snapshotsTopicId: topic.snapshotsTopicId }
     const snapshots = one.snapshots.map((snapshot) => ({
@@ -117,15 +102,11 @@ export async function describeSeries(
       ...snapshot,
       ...source,
     }))
-    return {
-      ...one,
-      ...place,
-      snapshots,
-      isIndexed: name === defaultName && version === (described?.indexedVersion ?? 1),
-    }
+    const isIndexed = name === defaultName && version === described.indexedVersion
+    return { ...one, ...place, snapshots, isIndexed }
   })
-  const { retired = [], stalled = [] } = described ?? {}
-  return { partition, hasNames: described !== null, logStart, series, retired, stalled }
+  const { retired, stalled } = described
+  return { partition, logStart, series, retired, stalled }
 }
 
 /** @param partitions all by default @throws KafkaError */
@@ -149,7 +130,6 @@ export async function alterSeries(
   const request = { ...change, topicId, index, action: snapshotActions[action] }
   const attempt = async (timeoutMs: number): Promise<void> => {
     const { leader } = await cluster.metadata.leader(snapshotsTopicOf(topic), index)
-    if (!(await cluster.supports(leader, AlterSnapshots))) throw namesUnsupported(what)
     const { errorCode, errorMessage } = await cluster.request(leader, AlterSnapshots, request, {
       purpose,
       timeoutMs,
@@ -157,14 +137,6 @@ export async function alterSeries(
     if (errorCode !== 0) throw new BrokerRefused(errorName(errorCode), what, errorMessage)
   }
   await cluster.retry(what, attempt, { isFinal: ({ code }) => code === 'KAFKA_STORAGE_ERROR' })
-}
-
-export function namesUnsupported(what: string): KafkaError {
-  return new BrokerRefused(
-    'UNSUPPORTED_VERSION',
-    what,
-    'names and kept history need feature level 8: upgrade all brokers, then run `lograft cluster upgrade`',
-  )
 }
 
 /** Whether a hold has failed where reading still works: without the ACL Write, on a standby, or on a full disk. */

@@ -387,10 +387,10 @@ async function indexedSeriesOf(
 }
 
 export interface Publication {
-  /** A series that holds the log. With null, a description is produced, which brokers of every release accept. */
+  /** A series that holds the log. With null, a description is produced, which adds the snapshot to the indexed series. */
   readonly series: SeriesId | null
   readonly replace?: boolean
-  /** The upload fails if this snapshot is discarded first. */
+  /** The upload to a series fails if this snapshot is discarded first. */
   readonly predecessor?: StoredSnapshot | undefined
 }
 
@@ -402,9 +402,7 @@ export async function upload(
 ): Promise<SnapshotDescription> {
   const { topic, partition, offset, topicId } = target
   const to = { topic: snapshotsTopicOf(topic), partition }
-  // A description claims the records from its predecessor on, because brokers refuse one whose first record is trimmed.
-  const claimedFrom = series === null ? predecessor?.at : undefined
-  const firstChunk = claimedFrom ?? (await listOffsets(cluster, [{ ...to, at: 'end' }]))[0]?.offset ?? 0
+  const firstChunk = (await listOffsets(cluster, [{ ...to, at: 'end' }]))[0]?.offset ?? 0
   const { random, clock } = cluster.settings.transport
   const key = `${random.float().toString(36).slice(2)}${random.float().toString(36).slice(2)}`
   const { callTimeoutMs } = cluster.settings

@@ -4,18 +4,17 @@ import type { StateText } from './table-model.ts'
 export class Drafts {
   /** By the id of the key. */
   readonly texts = new Map<string, StateText>()
-  /** null once a decision has read the whole table. */
-  readIds: Set<string> | null = new Set()
+  readonly readIds = new Set<string>()
+  /** Whether a decision may depend on any key. */
+  readsAll = false
+  /** Why the running `decide` was refused a read. Its update fails even if it catches this error. */
+  refusal: Error | null = null
 
   constructor(readonly partition: number) {}
 
   /** Returns the state of a key as the round's next decision sees it. */
   read(id: string, stored: StateText): StateText {
-    this.readIds?.add(id)
+    this.readIds.add(id)
     return this.texts.has(id) ? this.texts.get(id) : stored
-  }
-
-  readAll(): void {
-    this.readIds = null
   }
 }

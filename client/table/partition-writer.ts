@@ -14,6 +14,7 @@ import type { Cluster } from '../connection/cluster.ts'
 import { ConditionalAppend } from '../producer/conditional-append.ts'
 import type { Producer } from '../producer/producer.ts'
 import { type ProducerSettings, producerSettingsOf } from '../producer/producer-settings.ts'
+import type { FieldGuard } from '../registry/later-fields.ts'
 import { Drafts } from './drafts.ts'
 import { appendHeaders, eventHeaders, type WriterHeaders } from './event-writers.ts'
 import type { PendingWrite } from './pending-write.ts'
@@ -125,10 +126,10 @@ export class PartitionWriter {
   async #play(round: readonly Queued[]): Promise<void> {
     const { reader, topic } = this.#context
     // An instance that already knows of added partitions would put a new key elsewhere. An existing key makes it fail.
+    // A conditional append states the number of partitions, so only `put` and `delete` have to ask.
     const known = reader.states[this.#partition]?.entries
     const isConditional = round[0]?.call.write.isConditional === true
-    const hasNewKey = round.some(({ key, isCaughtUp }) => !isCaughtUp && known?.has(key.id) !== true)
-    if (hasNewKey && !(isConditional && (await topic.leaderCountsPartitions(this.#partition))))
+    if (!isConditional && round.some(({ key, isCaughtUp }) => !isCaughtUp && known?.has(key.id) !== true))
       await topic.checkUnchanged()
     const state = await reader.reach(this.#partition, 0)
     const { offset } = state
@@ -158,13 +159,16 @@ export class PartitionWriter {
       if (roundBytes >= roundBytesMax) break
       if (this.#slice.shouldYield()) await this.#slice.yieldToEventLoop()
       if (call.stage === 'settled') continue
-      const before = drafts.read(key.id, state.entries.get(key.id)?.text)
+      const stored = state.entries.get(key.id)
+      const before = drafts.read(key.id, stored?.text)
+      // Only `put` and `delete` may drop the fields of a later schema, and a key that the round has deleted has none.
+      const guard = call.write.isConditional && before !== undefined ? stored?.guard : undefined
       let decision: Decision
       try {
         if (reader.routingHazard !== null) throw reader.routingHazard
         const doubt = call.write.isConditional ? reader.doubtOf(key.id) : undefined
         if (doubt !== undefined) throw new KeyFailed(topic.name, doubt.why, doubt.advice)
-        const { records, after } = await this.#preview(queued, before, drafts)
+        const { records, after } = await this.#preview(queued, before, drafts, guard)
         const growth = entryBytes(entryOf(key, after)) - entryBytes(entryOf(key, before))
         if (growth > Math.max(0, freeBytes)) throw tableFull(model)
         if (records.length > 0 && topic.hazard !== null) throw topic.hazard
@@ -184,16 +188,22 @@ export class PartitionWriter {
 
   #decide({ call }: Queued, before: StateText, drafts: Drafts) {
     const { reader } = this.#context
+    // `decide` may consult an index that a listener keeps, and which any record can change.
+    if (reader.watchers.size > 0) drafts.readsAll = true
     reader.deciding = drafts
     try {
-      return call.write.values(before)
+      const values = call.write.values(before)
+      if (drafts.refusal === null) return values
+      void Promise.allSettled(values.filter(isPromise))
+      throw drafts.refusal
     } finally {
       reader.deciding = null
+      drafts.refusal = null
     }
   }
 
   /** Folds the records as readers will, so that a record that would stop them is never written. */
-  async #preview(queued: Queued, before: StateText, drafts: Drafts) {
+  async #preview(queued: Queued, before: StateText, drafts: Drafts, replaced: FieldGuard | undefined) {
     const { model } = this.#context
     const { id, bytes } = queued.key
     const encoded = this.#decide(queued, before, drafts)
@@ -204,12 +214,10 @@ export class PartitionWriter {
     let after = before
     for (const value of values) {
       // `evolve` may change an event that shares memory with the bytes.
-      const event = await model.decodeValue(value && Buffer.from(value))
-      const minVersion = model.minVersionOf(event)
-      const next = model.apply(id, after, event)
-      const headers = eventHeaders(model.settings, minVersion, model.differs(after, next))
-      records.push({ key: bytes, value, headers })
-      after = next
+      const event = await model.decodeValue(value && Buffer.from(value), [], replaced && { replaced })
+      const needed = model.minVersionOf(event)
+      records.push({ key: bytes, value, headers: needed && eventHeaders(needed) })
+      after = model.apply(id, after, event)
     }
     return { records, after }
   }
@@ -262,14 +270,11 @@ export class PartitionWriter {
   }
 
   /** The keys with which the round conflicts. An empty list stands for all. */
-  #keyCondition({ readIds }: Drafts) {
-    const { model, reader } = this.#context
-    // Other instances may encode or identify a key with a serde differently, and a listener may index any key.
-    const hashes = readIds !== null && model.hasStringKeys ? Array.from(readIds, (id) => hashText(id)) : []
-    return {
-      keyHashes: model.settings.isStrict ? hashes : [],
-      producerKeyHashes: reader.watchers.size === 0 ? hashes : [],
-    }
+  #keyCondition({ readIds, readsAll }: Drafts) {
+    // Other instances may encode or identify a key with a serde differently.
+    const isByKey = !readsAll && this.#context.model.hasStringKeys
+    const keyHashes = isByKey ? Array.from(readIds, (id) => hashText(id)) : []
+    return { keyHashes, producerKeyHashes: keyHashes }
   }
 
   /** Asks for twice the time of the last attempt, so that the turn fits a slow network or a slow `decide`. */

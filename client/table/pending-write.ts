@@ -53,9 +53,7 @@ export class PendingWrite {
     if (this.conflicts === 0) return new TimedOut(this.#what, timeoutMs, { advice })
     return new TimedOut(this.#what, timeoutMs, {
       cause: new Error(`a conflict with another write (${this.conflicts} in all)`),
-      advice:
-        'allow more time, or avoid what makes every record conflict: a key serde, size, iteration, and watch ' +
-        `without isolateKeys. Otherwise ${advice}`,
+      advice: `allow more time, or avoid what makes every record conflict: a key serde, size, iteration, and watch. Otherwise ${advice}`,
     })
   }
 

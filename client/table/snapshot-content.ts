@@ -22,8 +22,8 @@ export interface SnapshotHeader {
   readonly digest: number | undefined
   /** Absent from the snapshots of earlier clients. */
   readonly transitions?: readonly Transition[]
-  /** As in `TablePartition`. */
-  readonly mixedAfter?: number | undefined
+  /** Set by earlier clients that continued the snapshot at this offset, although a different `evolve` had saved it. */
+  readonly mixedAfter?: number
 }
 
 export async function* encodeSnapshot(

@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { BoundedMap } from '../../src/base/maps.ts'
 import { parseWithBigints } from '../../src/formats/json-numbers.ts'
+import type { SeriesId } from '../../src/protocol/snapshot-series.ts'
 import type { RecordHeader } from '../../src/records/record.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { InvalidArgument } from '../base/errors.ts'
@@ -10,6 +11,7 @@ import { toJsonText } from '../base/json-text.ts'
 import { toBuffer } from '../base/record.ts'
 import { isSerdeOfKind, type Serde, type SerdeContext, string } from '../base/serdes.ts'
 import { partitionOfKey } from '../producer/partitioner.ts'
+import { type GuardContext, type GuardSlot, guardSlot } from '../registry/later-fields.ts'
 import { serialize } from '../typed/typed-records.ts'
 import { fromText, toCanonicalText, toText } from './state-text.ts'
 import type { TableSettings } from './table-settings.ts'
@@ -115,14 +117,12 @@ export class TableModel {
     )
   }
 
-  /** Whether a key is known to belong in a partition. The bytes of a key with a serde are not at hand. */
-  belongsIn(id: string, partition: number, count: number): boolean {
-    try {
-      return this.hasStringKeys && this.partitionOf(Buffer.from(id), count) === partition
-    } catch {
-      // The application may read a key for which its `partitionOf` has no result.
-      return false
-    }
+  /** Whether a key without records is known to belong in a partition. An asynchronous serde cannot tell in time. */
+  belongsIn(key: unknown, partition: number, count: number): boolean {
+    const encoded = this.encodeKey(key)
+    if (!isPromise(encoded)) return this.partitionOf(encoded.bytes, count) === partition
+    encoded.catch(() => {})
+    return false
   }
 
   /** Returns a copy of the bytes, because a serde may return the application's own buffer. */
@@ -140,16 +140,20 @@ export class TableModel {
     this.#reported.set(subject, true)
   }
 
-  /** Whether an event has changed a key. A key without events has the initial state. */
-  differs(before: StateText, after: StateText): boolean {
-    return (before ?? this.initialText) !== (after ?? this.initialText)
-  }
-
-  /** Returns the event or the latest value of a record. @throws what the serde throws */
-  decodeValue(value: Buffer | null, headers: readonly RecordHeader[] = []): Awaitable<unknown> {
+  /**
+   * Returns the event or the latest value of a record.
+   * @param slot through which a serde with a registry guards the fields of a latest value
+   * @throws what the serde throws
+   */
+  decodeValue(
+    value: Buffer | null,
+    headers: readonly RecordHeader[] = [],
+    slot?: GuardSlot,
+  ): Awaitable<unknown> {
     const { type, fold } = this.settings
     if (fold === null && value === null) return tombstone
-    return type.value.deserialize(value, this.#contextOf('value', headers))
+    const context: GuardContext = this.#contextOf('value', headers)
+    return type.value.deserialize(value, slot === undefined ? context : { ...context, [guardSlot]: slot })
   }
 
   /** Returns a key's state after a result of `decodeValue`. @throws what `evolve` throws */
@@ -165,11 +169,12 @@ export class TableModel {
     return next === null ? undefined : this.textOf(next)
   }
 
-  /** The version that the application declares for an event. @throws InvalidArgument, or what `minVersion` throws */
-  minVersionOf(event: unknown): number | undefined {
-    const { snapshot, version } = this.settings
-    const needed = synchronous('minVersion', snapshot?.minVersion?.(event))
-    if (needed === undefined || (Number.isInteger(needed) && needed >= 0 && needed <= version)) return needed
+  /** The oldest code that may apply an event; undefined for any. @throws InvalidArgument, or what `minVersion` throws */
+  minVersionOf(event: unknown): SeriesId | undefined {
+    const { snapshot, name, version } = this.settings
+    if (snapshot?.minVersion === undefined) return undefined
+    const needed = synchronous('minVersion', snapshot.minVersion(event)) ?? version
+    if (Number.isInteger(needed) && needed >= 0 && needed <= version) return { name, version: needed }
     throw new InvalidArgument(
       `minVersion must return undefined or a version up to this table's ${version}, not ${describeValue(needed)}`,
     )

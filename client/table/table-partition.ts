@@ -1,5 +1,6 @@
 /** The states of one partition's keys, as of an offset. */
 
+import type { FieldGuard } from '../registry/later-fields.ts'
 import { EventWriters } from './event-writers.ts'
 import type { StateDigests } from './state-digests.ts'
 import type { EncodedKey, StateText } from './table-model.ts'
@@ -11,6 +12,8 @@ export interface Entry {
   /** The bytes of the key as Latin-1, which takes far less memory than a Buffer. */
   readonly key: string
   readonly text: string
+  /** Set for a latest value that a later version of its schema has written. It holds the value's bytes. */
+  readonly guard?: FieldGuard
 }
 
 /** What V8 needs for an entry, its slot in the Map, and the headers of two strings. */
@@ -24,7 +27,8 @@ export function entryOf({ id, bytes }: EncodedKey, text: StateText): Entry | und
 }
 
 export function entryBytes(entry: Entry | undefined): number {
-  return entry === undefined ? 0 : entryOverheadBytes + entry.key.length + entry.text.length
+  if (entry === undefined) return 0
+  return (entryOverheadBytes + entry.text.length) * (entry.guard === undefined ? 1 : 2) + entry.key.length
 }
 
 interface Origin {
@@ -35,15 +39,11 @@ interface Origin {
   readonly isMigrated: boolean
 }
 
-/** Why a key takes no updates, and its partition saves no snapshots. */
+/** Why a key has failed: it has no state, takes no updates, and its partition saves no snapshots. */
 export interface KeyDoubt {
-  /** A failed key has no state. An outdated one has a state that ignores an event of a later version. */
-  readonly kind: 'failed' | 'outdated'
   readonly why: string
   readonly advice: string
   readonly cause?: unknown
-  /** The later version that has a state for the key. */
-  readonly neededVersion?: number
 }
 
 /** About what the texts of a doubt and the stack of its cause need. */
@@ -59,8 +59,6 @@ export class TablePartition {
   unsaved = new Unsaved()
   /** The newest snapshot from which the state is known to follow: it was restored, saved, or found equal. */
   origin: Origin | null = null
-  /** The offset of the snapshot that a different `evolve` of the same version has continued. Later snapshots inherit it. */
-  mixedAfter: number | undefined
 
   /**
    * @param offset the state contains exactly the records below it
@@ -80,8 +78,7 @@ export class TablePartition {
   }
 
   setDoubt(id: string | null, doubt: KeyDoubt | undefined): void {
-    const bytesOf = (one: KeyDoubt | undefined) =>
-      one?.kind === 'failed' ? doubtBytes + (id?.length ?? 0) : 0
+    const bytesOf = (one: KeyDoubt | undefined) => (one === undefined ? 0 : doubtBytes + (id?.length ?? 0))
     this.sizeBytes += bytesOf(doubt) - bytesOf(this.doubts.get(id))
     if (doubt === undefined) this.doubts.delete(id)
     else this.doubts.set(id, doubt)

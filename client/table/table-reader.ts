@@ -19,9 +19,10 @@ import type { TakenBatch } from '../consumer/partition-reader.ts'
 import { findTruncations } from '../consumer/truncation.ts'
 import { hasAppendId } from '../producer/conditional-append.ts'
 import { partitionOfKey } from '../producer/partitioner.ts'
+import type { GuardSlot } from '../registry/later-fields.ts'
 import { isUnknownSchema } from '../typed/typed-records.ts'
 import type { Drafts } from './drafts.ts'
-import { hasUndeclaredEffect, neededBy } from './event-writers.ts'
+import { neededBy } from './event-writers.ts'
 import { Feed } from './feed.ts'
 import { KeyEncodings } from './key-encodings.ts'
 import { TableFailed } from './table-errors.ts'
@@ -41,8 +42,6 @@ interface StagedBatch {
   readonly state: TablePartition
   readonly entries: Map<string, Entry | undefined>
   readonly doubts: Map<string | null, KeyDoubt | undefined>
-  /** The later version that has written the batch, if the table checks which of its events `evolve` ignores. */
-  readonly guardedVersion: number | null
   /** Whether a conditional append has written it, as a table's updates do. */
   readonly isAppended: boolean
 }
@@ -122,15 +121,13 @@ export class TableReader {
   }
 
   hasFailed(id: string): boolean {
-    return this.doubtOf(id)?.kind === 'failed'
+    return this.doubtOf(id) !== undefined
   }
 
   /** The ids of the keys that have an entry in one partition, and have failed because of their records in another. */
   get splitKeys(): string[] {
     const doubted = new Set(this.states.flatMap(({ doubts }) => [...doubts.keys()]))
-    return [...doubted]
-      .filter((id) => id !== null)
-      .filter((id) => this.hasFailed(id) && this.find(id) !== undefined)
+    return [...doubted].filter((id) => id !== null).filter((id) => this.find(id) !== undefined)
   }
 
   /** Returns undefined while the partition is invalid or loading. */
@@ -361,16 +358,17 @@ export class TableReader {
       state,
       entries: changes,
       doubts: new Map(),
-      guardedVersion: state.writers.note(records, this.#model),
       isAppended: hasAppendId(records[0]?.headers ?? []),
     }
-    for (const record of records) {
+    const neededVersions = this.#model.settings.fold === null ? [] : state.writers.note(records, this.#model)
+    for (const [index, record] of records.entries()) {
+      const neededVersion = neededVersions[index] ?? 0
       try {
-        const staged = this.#stage(staging, record)
+        const staged = this.#stage(staging, record, neededVersion)
         if (isPromise(staged)) await staged
       } catch {
-        await this.#outlastOutages(() => this.#stage(staging, record)).catch((error: unknown) =>
-          this.#skipOrFail(staging, record, error),
+        await this.#outlastOutages(() => this.#stage(staging, record, neededVersion)).catch(
+          (error: unknown) => this.#skipOrFail(staging, record, error),
         )
       }
       if (this.#slice.shouldYield()) await this.#slice.yieldToEventLoop()
@@ -396,51 +394,33 @@ export class TableReader {
       for (const [id, entry] of changes) this.#notify(id, entry?.text)
   }
 
-  #stage(staging: StagedBatch, record: RecordView): Awaitable<void> {
+  #stage(staging: StagedBatch, record: RecordView, neededVersion: number): Awaitable<void> {
     const { state, entries, doubts } = staging
     const { headers, value } = record
     const model = this.#model
     const isFolding = model.settings.fold !== null
     return andThen(model.decodeKey(record.key, headers), (key) => {
       const doubt = (doubts.has(key.id) ? doubts : state.doubts).get(key.id)
-      if (isFolding && doubt?.kind === 'failed') return
+      if (isFolding && doubt !== undefined) return
       const before = (entries.has(key.id) ? entries : state.entries).get(key.id)
       if (before === undefined) this.#checkPartition(state.partition, key)
-      const needed = isFolding ? neededBy(headers, model.settings.name) : null
-      if (needed?.name === model.settings.name && needed.version > model.settings.version)
+      if (neededVersion > model.settings.version)
         return this.#failKey(staging, key.id, {
-          why: `the event at offset ${record.offset} of partition ${state.partition} needs version ${needed.version}, and this table has only version ${model.settings.version}`,
-          advice: `deploy version ${needed.version} or a later one`,
-          neededVersion: needed.version,
+          why: `the event at offset ${record.offset} of partition ${state.partition} needs version ${neededVersion}, and this table has only version ${model.settings.version}`,
+          advice: `deploy version ${neededVersion} or a later one`,
         })
-      return andThen(model.decodeValue(value, headers), (event) => {
+      const slot: GuardSlot | undefined = isFolding ? undefined : {}
+      return andThen(model.decodeValue(value, headers, slot), (event) => {
         const text =
           state.transitions === null
             ? model.apply(key.id, before?.text, event)
             : state.transitions.apply(key, before?.text, event, record, state.offset)
-        entries.set(
-          key.id,
-          before === undefined || text === undefined ? entryOf(key, text) : { key: before.key, text },
-        )
-        // A latest value and a deletion do not depend on the key's earlier records.
-        if (!isFolding || text === undefined) {
-          if (doubt !== undefined) doubts.set(key.id, undefined)
-        } else if (!model.differs(before?.text, text)) this.#noteIgnored(staging, key, record)
+        const entry =
+          before === undefined || text === undefined ? entryOf(key, text) : { key: before.key, text }
+        entries.set(key.id, entry && slot?.found ? { ...entry, guard: slot.found } : entry)
+        // A latest value does not depend on the key's earlier records.
+        if (doubt !== undefined) doubts.set(key.id, undefined)
       })
-    })
-  }
-
-  /** Without `minVersion`, an event that has changed a later version's state, and not this one's, counts as misread. */
-  #noteIgnored(
-    { state, doubts, guardedVersion }: StagedBatch,
-    key: EncodedKey,
-    { offset, headers }: RecordView,
-  ): void {
-    if (guardedVersion === null || !hasUndeclaredEffect(headers, this.#model.settings.name)) return
-    doubts.set(key.id, {
-      kind: 'outdated',
-      why: `version ${guardedVersion} has written the event at offset ${offset} of partition ${state.partition}, and version ${this.#model.settings.version} ignores it`,
-      advice: `use version ${guardedVersion} or a later one, and declare with snapshot.minVersion which events old code may ignore`,
     })
   }
 
@@ -460,7 +440,6 @@ export class TableReader {
       throw new TableFailed(topic, why, advice, error)
     if (skip?.(Object.assign(record, { topic, partition }), error) === true) {
       if (isMisplaced) this.#topic.warn(`it skips records in a wrong partition: ${advice}`)
-      if (key !== null) this.#noteIgnored(staging, key, record)
       return
     }
     // A later value corrects a bad one, and a declared event may be of a type that is new to this projection.
@@ -473,8 +452,8 @@ export class TableReader {
     this.#failKey(staging, key?.id ?? null, { why, advice, cause: error })
   }
 
-  #failKey({ state, doubts, entries }: StagedBatch, id: string | null, reason: Omit<KeyDoubt, 'kind'>): void {
-    doubts.set(id, { kind: 'failed', ...reason })
+  #failKey({ state, doubts, entries }: StagedBatch, id: string | null, doubt: KeyDoubt): void {
+    doubts.set(id, doubt)
     if (id !== null) entries.set(id, undefined)
     this.#feeds.get(state.partition)?.unreportedKeys.add(id)
   }
@@ -540,7 +519,8 @@ export class TableReader {
     const error = new TableFailed(
       topic,
       `a key in partition ${partition} belongs in partition ${expected}`,
-      'if partitions were added or the producers use a different hash, pass their rule as partitionOf',
+      'if partitions were added or the producers use a different hash, pass their rule as partitionOf. If they have ' +
+        'already used the added partitions, see "A key in two partitions" in docs/reference/tables.md',
     )
     if (fold !== null || partitionOf !== undefined) throw error
     this.routingHazard = error

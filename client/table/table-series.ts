@@ -1,7 +1,7 @@
 /** A table's series of snapshots in each partition: finds it, checks that it belongs to this code, and holds the log. */
 import { crc32c } from '../../src/base/crc32c.ts'
 import { messageOf } from '../../src/base/errors.ts'
-import { defaultName, isSameSeries, type SeriesId, seriesLabel } from '../../src/protocol/snapshot-series.ts'
+import { isSameSeries, type SeriesId, seriesLabel } from '../../src/protocol/snapshot-series.ts'
 import { describeStalledHold } from '../../src/protocol/stalled-holds.ts'
 import { asKafkaError } from '../base/errors.ts'
 import type { Cluster } from '../connection/cluster.ts'
@@ -9,7 +9,6 @@ import {
   alterSeries,
   describeSeries,
   isHoldDenied,
-  namesUnsupported,
   type PartitionSeries,
   type SeriesChange,
   type StoredSeries,
@@ -22,7 +21,7 @@ import type { StateText, TableModel } from './table-model.ts'
 import type { TableTopic } from './table-topic.ts'
 
 export interface SeriesListing extends PartitionSeries {
-  /** Without a series of its own, an unnamed table shares the indexed one with all other versions. */
+  /** Clients that knew no names have stored every version in the indexed series, which stands in for a missing own one. */
   readonly own: StoredSeries | undefined
   /** All series of the table's name, the most recently used last. */
   readonly versions: readonly StoredSeries[]
@@ -49,12 +48,10 @@ export class TableSeries {
   }
 
   async list(partition: number): Promise<SeriesListing> {
-    const { topic, name, snapshot } = this.#model.settings
+    const { topic, name } = this.#model.settings
     this.#found ??= await findSnapshottedTopic(this.#cluster, { topic, partition })
     if (this.#found.topicId !== this.#topic.topicId) await this.#topic.checkUnchanged()
     const listed = await describeSeries(this.#cluster, this.#found, partition)
-    if (!listed.hasNames && (name !== defaultName || snapshot?.keepHistory === true))
-      throw namesUnsupported(`table ${topic}`)
     // An abandoned name may keep the events of this table's deleted keys forever.
     for (const hold of listed.stalled)
       if (hold.cause === 'unused' && hold.name !== name)
@@ -95,10 +92,8 @@ export class TableSeries {
    * @param laterVersion the version whose events keep this one from saving, which the brokers tell operators
    */
   async hold(listing: SeriesListing, action: 'open' | 'renew', laterVersion = 0): Promise<boolean> {
-    const { partition, own, hasNames } = listing
-    const { snapshot, isStrict } = this.#model.settings
-    const { every, keepHistory = false } = snapshot ?? {}
-    if (!hasNames) return true
+    const { partition, own } = listing
+    const { every, keepHistory = false } = this.#model.settings.snapshot ?? {}
     const exact = own !== undefined && isSameSeries(own, this.id) ? own : undefined
     const label = seriesLabel(this.id)
     const isForeign = Boolean(exact?.fingerprint) && !this.hasClaimed(exact)
@@ -107,21 +102,16 @@ export class TableSeries {
     const header = unclaimed === undefined ? null : await this.headerOf(unclaimed)
     const isAuthor = header?.version === this.id.version && this.objectionTo(header) === null
     if (isForeign && !isAuthor) {
-      const yields = isStrict || unclaimed !== undefined
-      if (yields || action === 'open')
-        this.#topic.warn(
-          `the snapshots ${label} belong to code with a different initial state, ` +
-            (yields
-              ? 'so this table saves none and does not hold the log: '
-              : "which has saved none yet. This table's snapshots will replace the events that it needs. If that code is still in use, ") +
-            'give this table its own snapshot.name, or raise snapshot.version',
-        )
-      if (yields) return false
+      this.#topic.warn(
+        `the snapshots ${label} belong to code with a different initial state, so this table saves none and does not ` +
+          'hold the log: give this table its own snapshot.name, or raise snapshot.version',
+      )
+      return false
     }
     const keeper = listing.versions.findLast(({ keepsHistory }) => keepsHistory)
     if (keeper !== undefined && !keepHistory && every !== undefined && action === 'open')
       this.#topic.warn(
-        `it lacks snapshot.keepHistory, so the history is kept only until ${seriesLabel(keeper)} is retired, as it is some days after a new version`,
+        `it has snapshot.keepHistory: false, so the history is kept only until ${seriesLabel(keeper)} is retired, as it is some days after a new version`,
       )
     const claims =
       every !== undefined && !isForeign && (isAuthor || unclaimed === undefined || exact === undefined)
@@ -134,10 +124,10 @@ export class TableSeries {
     return await this.#alter(partition, action, { ...this.id, ...terms })
   }
 
-  /** Holds the log for a table that cannot do so under a name, unless the default name exists. */
-  async holdDefault({ partition, series, hasNames }: PartitionSeries): Promise<boolean> {
-    if (!hasNames || series.some(({ name }) => name === defaultName)) return true
-    return await this.#alter(partition, 'hold', { name: defaultName, version: 1 })
+  /** A table without the option `snapshot` needs every event, and holds them under the default name. */
+  async holdWithoutSnapshots(partition: number): Promise<void> {
+    const { versions } = await this.list(partition)
+    if (versions.length === 0) await this.#alter(partition, 'hold', this.id)
   }
 
   async dispute(partition: number, disputedFrom: number): Promise<void> {
@@ -146,16 +136,16 @@ export class TableSeries {
 
   async #alter(partition: number, action: 'hold' | 'open' | 'renew', change: SeriesChange): Promise<boolean> {
     const { name: topic, topicId } = this.#topic
-    const { every, name, keepHistory } = this.#model.settings.snapshot ?? {}
+    const { snapshot } = this.#model.settings
     if (!this.#mayHold) return false
     try {
       await alterSeries(this.#cluster, { topic, topicId, partition }, action, change)
       return true
     } catch (error) {
       if (!isHoldDenied(error)) throw error
-      this.#mayHold = every !== undefined || asKafkaError(error).code !== 'TOPIC_AUTHORIZATION_FAILED'
-      if ((every ?? name ?? keepHistory) !== undefined)
-        this.#topic.warn(`it does not hold the log: ${messageOf(error)}`)
+      this.#mayHold =
+        snapshot?.every !== undefined || asKafkaError(error).code !== 'TOPIC_AUTHORIZATION_FAILED'
+      if (snapshot !== undefined) this.#topic.warn(`it does not hold the log: ${messageOf(error)}`)
       return false
     }
   }

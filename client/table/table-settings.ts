@@ -35,7 +35,7 @@ export interface TableOptions<S> {
   readonly skip?: (record: ConsumerRecord, error: unknown) => boolean
   /**
    * Makes a bad record fail only its key, instead of the table. The error is logged, `get` and `update` of that key throw
-   * KeyFailed, and `failedKeys` lists it. Like `snapshot.name`, it also makes updates conflict only by key.
+   * KeyFailed, and `failedKeys` lists it.
    */
   readonly isolateKeys?: boolean
   /** Converts a state that contains instances of your own classes to plain data, and back. */
@@ -61,17 +61,23 @@ export interface EventTableOptions<S, E, K = string> extends TableOptions<S> {
 }
 
 export interface TableSnapshotOptions<S, E = unknown> {
-  /** Names the code that folds the events, so that its snapshots stay apart from others. Defaults to 'default'. */
-  readonly name?: string
-  /** Keeps all events, so that snapshots only make the start fast. It lasts until this version is retired. */
-  readonly keepHistory?: boolean
+  /**
+   * Required. Names the code that folds the events: each service with its own `evolve` needs its own name. Snapshots that
+   * were stored without a name have the name 'default'.
+   */
+  readonly name: string
+  /**
+   * Required. true keeps all events, until this version is retired, so that snapshots only make the start fast. false lets
+   * the brokers delete the events that snapshots cover, after which no new projection can start.
+   */
+  readonly keepHistory: boolean
   /** The number of events of a partition after which a snapshot is due. Without it, this instance saves none. */
   readonly every?: number
   /** Raise it whenever `initial`, `evolve` or `codec` gives different results, or the fields of the key change. Defaults to 1. */
   readonly version?: number
   /**
-   * Returns the oldest version that folds an event well enough to decide on its key. Older code fails that key when it
-   * reads the event. It gets each event that this instance writes, as `evolve` does.
+   * Required with a `version` above 1. It gets each event that this instance writes, and returns the oldest version that
+   * folds it correctly. Older code fails the event's key. An event for which it returns nothing needs this `version`.
    */
   readonly minVersion?: (event: E) => number | undefined
   /** Converts a key's state from a snapshot of the earlier `version`. The state has not passed `codec.decode`. It cannot delete the key. */
@@ -95,11 +101,6 @@ export interface TableSettings extends TableOptions<unknown> {
   readonly snapshot: TableSnapshotOptions<unknown> | undefined
   readonly name: string
   readonly version: number
-  /**
-   * Whether the table has one of the options that turn on conflicts by key and the stricter refusals. Programs without
-   * them may rely on conflicts with the whole partition, and on writes that only cause a warning.
-   */
-  readonly isStrict: boolean
 }
 
 const optionNames = [
@@ -123,11 +124,8 @@ export function tableSettingsOf(topic: string, type: TopicType, options: Partial
   checkOptions('table', options, optionNames)
   const { initial, evolve, snapshot, codec, partitionOf, skip, partitions, replicationFactor } = options
   const { bytesMax = 512 * 1024 * 1024, pendingMax = 100_000 } = options
-  if (snapshot !== undefined)
-    checkOptions('snapshot', snapshot, ['name', 'every', 'version', 'minVersion', 'migrate', 'keepHistory'])
-  const { name = defaultName, every, version = 1, minVersion, migrate, keepHistory = false } = snapshot ?? {}
-  seriesIdOf({ name, version })
-  checkBoolean('keepHistory', keepHistory)
+  if (snapshot !== undefined) checkSnapshotOptions(snapshot)
+  const { name = defaultName, every, version = 1, minVersion, migrate } = snapshot ?? {}
   checkBoolean('isolateKeys', options.isolateKeys ?? false)
   for (const [option, value] of Object.entries({
     bytesMax,
@@ -149,10 +147,25 @@ export function tableSettingsOf(topic: string, type: TopicType, options: Partial
   const fold = isFolding
     ? { evolve: checkFunction('evolve', evolve), initial: checkFunction('initial', initial) }
     : null
-  const isStrict = [options.isolateKeys, snapshot?.name, snapshot?.keepHistory].some(
-    (option) => option !== undefined,
-  )
-  return { ...options, topic, type, bytesMax, pendingMax, fold, snapshot, name, version, isStrict }
+  return { ...options, topic, type, bytesMax, pendingMax, fold, snapshot, name, version }
+}
+
+/** These options have no default, because each possible one would lose data or keep it against somebody's will. */
+function checkSnapshotOptions(snapshot: Partial<TableSnapshotOptions<unknown>>): void {
+  checkOptions('snapshot', snapshot, ['name', 'every', 'version', 'minVersion', 'migrate', 'keepHistory'])
+  const { name, keepHistory, version = 1, minVersion } = snapshot
+  seriesIdOf({ name, version })
+  if (keepHistory !== undefined) checkBoolean('keepHistory', keepHistory)
+  const missing = [
+    name === undefined &&
+      "snapshot.name is required, and must differ for each service that folds this topic. A table that has saved snapshots without a name continues with name: 'default'",
+    keepHistory === undefined &&
+      'snapshot.keepHistory is required: true keeps the history of all events, and false deletes those that snapshots cover',
+    version > 1 &&
+      minVersion === undefined &&
+      `snapshot.minVersion is required with version ${version}: for each event, return the oldest version that folds it correctly, or nothing if only version ${version} does`,
+  ].filter((problem) => problem !== false)
+  if (missing.length > 0) throw new InvalidArgument(missing.join('. '))
 }
 
 /** @throws InvalidArgument */

@@ -70,10 +70,7 @@ export class TableSnapshots {
   }
 
   /** Brokers remove replaced snapshots just like discarded ones, so a state whose origin is gone must agree with a later one. */
-  async #standingOf(
-    state: TablePartition,
-    { own, versions, logStart, hasNames }: SeriesListing,
-  ): Promise<Standing> {
+  async #standingOf(state: TablePartition, { own, versions, logStart }: SeriesListing): Promise<Standing> {
     const { origin, partition } = state
     const { id } = this.#series
     const stored = versions
@@ -90,7 +87,7 @@ export class TableSnapshots {
     // All instances of a new version adopt its first snapshot. The earlier version moves on without them.
     if (origin?.isMigrated && own !== undefined && isSameSeries(own, id))
       return comparison === 'different' && own.disputedFrom < 0 ? 'suspect' : 'sound'
-    if (comparison === 'different' && hasNames && (origin === null ? logStart === 0 : base?.hasTail)) {
+    if (comparison === 'different' && (origin === null ? logStart === 0 : base?.hasTail)) {
       if (this.#model.settings.snapshot?.every !== undefined)
         await this.#series.dispute(partition, (origin?.offset ?? -1) + 1)
       return 'disputed'
@@ -155,7 +152,7 @@ export class TableSnapshots {
 
   /** Returns how many events no snapshot covers. It saves none for fewer than `eventsMin`: another instance was faster. */
   async #save(state: TablePartition, eventsMin: number): Promise<number> {
-    const { partition, offset, mixedAfter } = state
+    const { partition, offset } = state
     const { id } = this.#series
     const keepsHistory = this.#model.settings.snapshot?.keepHistory === true
     const [doubt] = state.doubts.values()
@@ -184,17 +181,14 @@ export class TableSnapshots {
     // Where events are deleted, one outlives its deletion by a single snapshot at most.
     const keptFrom = keepsHistory ? 0 : (predecessor?.offset ?? 0)
     const transitions = noted.filter((transition) => transition.offset >= keptFrom)
-    const chunks = readChunks(encodeSnapshot({ ...header, transitions, mixedAfter }, entries, this.#slice))
-    const saved = await upload(this.#cluster, target, chunks, {
-      series: listing.hasNames ? id : null,
-      predecessor,
-    })
+    const chunks = readChunks(encodeSnapshot({ ...header, transitions }, entries, this.#slice))
+    const saved = await upload(this.#cluster, target, chunks, { series: id, predecessor })
     state.advanceOrigin({ ...saved, savedAtMs: this.#cluster.brokerTimeMs() })
     return 0
   }
 
   /**
-   * Lists the series once this table holds the log, and so does an unnamed one whose events it has read.
+   * Lists the series once this table holds the log.
    * @throws if it does not, or if the events must stay for a later version
    */
   async #heldListing(state: TablePartition): Promise<SeriesListing> {
@@ -202,9 +196,7 @@ export class TableSnapshots {
     const series = this.#series
     const listing = await series.list(partition)
     const later = this.#laterVersion(state, listing)
-    const isHeld =
-      (await series.hold(listing, 'renew', later)) &&
-      (!writers.hasUnnamed || (await series.holdDefault(listing)))
+    const isHeld = await series.hold(listing, 'renew', later)
     if (later > 0) {
       const why =
         later === writers.highestVersion
@@ -216,8 +208,7 @@ export class TableSnapshots {
       )
     }
     if (!isHeld) throw new Error(`this table does not hold the name ${seriesLabel(series.id)}`)
-    writers.hasUnnamed = false
-    const isListed = !listing.hasNames || (listing.own !== undefined && isSameSeries(listing.own, series.id))
+    const isListed = listing.own !== undefined && isSameSeries(listing.own, series.id)
     return isListed ? listing : await series.list(partition)
   }
 }

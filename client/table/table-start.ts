@@ -1,6 +1,6 @@
 /** Decides from which snapshot or offset a partition starts, and restores that state. */
 import { messageOf } from '../../src/base/errors.ts'
-import { defaultName, seriesLabel } from '../../src/protocol/snapshot-series.ts'
+import { seriesLabel } from '../../src/protocol/snapshot-series.ts'
 import { asKafkaError } from '../base/errors.ts'
 import { isPromise } from '../base/is-promise.ts'
 import { mapConcurrently } from '../base/map-concurrently.ts'
@@ -20,6 +20,9 @@ import { Transitions } from './transitions.ts'
 
 /** Throws TableFailed if the key may not be added to the state. */
 type KeyCheck = (state: TablePartition, key: EncodedKey) => void
+
+/** A snapshot of the table's own name and version was saved by code that folds the events differently. */
+class OtherEvolve extends Error {}
 
 export class TableStart {
   readonly #cluster: Cluster
@@ -42,10 +45,20 @@ export class TableStart {
     const started = await mapConcurrently(partitions, (partition) =>
       retryIfMoved(async () => {
         const listing = await this.#series.list(partition)
-        return { listing, state: await this.#startOf(listing, check) }
+        try {
+          return { listing, state: await this.#startOf(listing, check), disputes: false }
+        } catch (error) {
+          if (!(error instanceof OtherEvolve)) throw error
+          return { listing, state: this.#replayInstead(listing, error), disputes: true }
+        }
       }),
     )
-    await mapConcurrently(started, ({ listing }) => this.#series.hold(listing, 'open'))
+    await mapConcurrently(started, async ({ listing, disputes }) => {
+      const isHeld = await this.#series.hold(listing, 'open')
+      // Neither code can tell which is right, so the dispute keeps the events for both.
+      if (isHeld && disputes && this.#model.settings.snapshot?.every !== undefined)
+        await this.#series.dispute(listing.partition, 0)
+    })
     for (const { state, listing } of started)
       if (state.origin === null) state.unsaved.noteSeries(listing, this.#series.id)
     return started.map(({ state }) => state)
@@ -58,12 +71,12 @@ export class TableStart {
     const trimmed = states.find(({ offset }) => offset > 0)
     if (trimmed !== undefined)
       throw this.#eventsDeleted(trimmed.partition, trimmed.offset, 'the table has no option snapshot')
-    await mapConcurrently(partitions, async (partition) =>
-      this.#series.holdDefault(await this.#series.list(partition)),
-    ).catch((error: unknown) => {
-      // The topic keeps no snapshots, so nothing needs to be held.
-      if (asKafkaError(error).code !== 'POLICY_VIOLATION') throw error
-    })
+    await mapConcurrently(partitions, (partition) => this.#series.holdWithoutSnapshots(partition)).catch(
+      (error: unknown) => {
+        // The topic keeps no snapshots, so nothing needs to be held.
+        if (asKafkaError(error).code !== 'POLICY_VIOLATION') throw error
+      },
+    )
     return states
   }
 
@@ -80,14 +93,15 @@ export class TableStart {
           if (migrates === header.version < this.#series.id.version)
             return await this.#restore(snapshot, header, check)
         } catch (error) {
-          if (error instanceof TableFailed || asKafkaError(error).retriable) throw error
+          if (error instanceof TableFailed || error instanceof OtherEvolve || asKafkaError(error).retriable)
+            throw error
           problems.push(`the snapshot at offset ${snapshot.offset} is unusable: ${messageOf(error)}`)
           this.#topic.warn(`in partition ${partition}, ${problems.at(-1)}`)
         }
       }
       return null
     }
-    // Clients that know no names save every version in the indexed series.
+    // Clients that knew no names have stored every version in the indexed series.
     const newestFirst = [own, versions.find(({ isIndexed }) => isIndexed)].flatMap((one) =>
       endsOf(one).reverse(),
     )
@@ -110,21 +124,13 @@ export class TableStart {
     throw this.#eventsDeleted(partition, logStart, problems[0] ?? why + remedy)
   }
 
-  /**
-   * The series to migrate: the earlier version that was used last, so that a version which was rolled back is skipped.
-   * Unnamed tables roll back by raising the version within the undo period, so they also skip a version that is that young.
-   */
+  /** The series to migrate: the earlier version that was used last, so that a version which was rolled back is skipped. */
   #predecessor({ versions }: SeriesListing): StoredSeries | undefined {
-    const { name, version } = this.#series.id
+    const { version } = this.#series.id
     const earlier = versions.filter((one) => one.version <= version && endsOf(one).length > 0)
     // A copy of the topic, as on a standby, has no times of use.
     if (earlier.every(({ usedAtMs }) => usedAtMs === 0)) earlier.sort((a, b) => a.version - b.version)
-    if (name !== defaultName) return earlier.at(-1)
-    const undoableFromMs = this.#cluster.brokerTimeMs() - this.#topic.undoMs
-    return (
-      earlier.findLast(({ snapshots }) => snapshots.some(({ savedAtMs }) => savedAtMs <= undoableFromMs)) ??
-      earlier.at(-1)
-    )
+    return earlier.at(-1)
   }
 
   #emptyState(partition: number, offset: number): TablePartition {
@@ -162,25 +168,32 @@ export class TableStart {
     return state
   }
 
+  /** @throws OtherEvolve */
   async #checkEvolve(state: TablePartition, { transitions = [], mixedAfter }: SnapshotHeader): Promise<void> {
-    const differing = await state.transitions?.restore(transitions, state.entries, this.#cluster.scope)
-    state.mixedAfter = mixedAfter ?? (differing && state.offset)
-    if (state.mixedAfter === undefined) return
-    const { partition } = state
     const label = seriesLabel(this.#series.id)
-    const finding =
-      differing === undefined
-        ? `in partition ${partition}, two kinds of evolve have saved the snapshots ${label}`
-        : `evolve gives a different result for the event at offset ${differing.offset} of partition ${partition} than the code that has saved the snapshots ${label}`
-    const deadline =
-      this.#model.settings.snapshot?.keepHistory === true
-        ? ''
-        : `. Snapshots after offset ${state.mixedAfter} mix both results. If those are wrong, remove them with ` +
-          `lograft snapshot discard ${this.#topic.name} --name ${label} --partition ${partition} ` +
-          'within the undo period (lograft.snapshot.undo.ms), after which their events are deleted'
-    this.#topic.warn(
-      `${finding}. Make evolve depend only on its arguments, and raise snapshot.version${deadline}`,
-    )
+    if (mixedAfter !== undefined)
+      throw new OtherEvolve(
+        `two kinds of evolve have saved the snapshots ${label} after offset ${mixedAfter}`,
+      )
+    const differing = await state.transitions?.restore(transitions, state.entries, this.#cluster.scope)
+    if (differing !== undefined)
+      throw new OtherEvolve(
+        `evolve gives a different result for the event at offset ${differing.offset} than the code that has saved the snapshots ${label}`,
+      )
+  }
+
+  /** Older snapshots are no way out: the check is only a sample, so they may stem from the other code although they pass. */
+  #replayInstead({ partition, logStart }: SeriesListing, { message }: OtherEvolve): TablePartition {
+    const advice =
+      'make evolve depend only on its arguments. If you have changed it, raise snapshot.version. Another service needs its own snapshot.name'
+    if (logStart > 0)
+      throw new TableFailed(
+        this.#topic.name,
+        `in partition ${partition}, ${message}, and the events below offset ${logStart} were deleted`,
+        `${advice}. A new version needs migrate to accept the saved states, and lograft snapshot discard removes wrong ones`,
+      )
+    this.#topic.warn(`partition ${partition} is replayed, because ${message}: ${advice}`)
+    return this.#emptyState(partition, 0)
   }
 
   #eventsDeleted(partition: number, logStart: number, why: string): TableFailed {

@@ -1,6 +1,5 @@
 /** A table's topic: creates it, and checks that it keeps the state and is still the same topic. */
 
-import { stateConditionLevel } from '../../src/protocol/apis/conditional-produce.ts'
 import { describeConfigs, plainConfigs } from '../admin/admin-configs.ts'
 import { describeFeatures, findFeatureLevel } from '../admin/admin-features.ts'
 import { createTopicsChecked } from '../admin/admin-topics.ts'
@@ -15,8 +14,6 @@ import type { TableSettings } from './table-settings.ts'
 type Configs = { readonly [name: string]: string }
 
 const dayMs = 86_400_000
-/** The feature level from which brokers accept `lograft.snapshot.undo.ms`. */
-const undoSinceLevel = 7
 const undoConfig = 'lograft.snapshot.undo.ms'
 const initialPartitionsConfig = 'lograft.initial.partitions'
 const checkedConfigs = [
@@ -35,7 +32,6 @@ export class TableTopic {
   /** Why the present configs would lose the state; null if they are safe or unknown. */
   hazard: TableFailed | null = null
   tombstoneRetentionMs = dayMs
-  undoMs = dayMs
   /** The number of partitions before the first were added; undefined if none are known to have been. */
   initialPartitions: number | undefined
   readonly #cluster: Cluster
@@ -59,10 +55,8 @@ export class TableTopic {
     const topic = new TableTopic(cluster, settings, await cluster.topic(name))
     await cluster.retryUntilTopicExists(`configs of topic ${name}`, () => topic.readConfigs())
     if (topic.hazard !== null) throw topic.hazard
-    if (topic.#lacksUndo && settings.snapshot?.every !== undefined && settings.snapshot.keepHistory !== true)
-      topic.warn(
-        `a wrong snapshot cannot be undone: set ${undoConfig} on the topic, which needs feature level ${undoSinceLevel}`,
-      )
+    if (topic.#lacksUndo && settings.snapshot?.every !== undefined && !settings.snapshot.keepHistory)
+      topic.warn(`a wrong snapshot cannot be undone: set ${undoConfig} on the topic`)
     return topic
   }
 
@@ -73,7 +67,6 @@ export class TableTopic {
       const found = await describeConfigs(this.#cluster, { type: 'topic', name }, checkedConfigs)
       const configs: Configs = Object.fromEntries(found.map(({ name, value }) => [name, value ?? '']))
       this.hazard = hazardOf(this.#settings, configs)
-      this.undoMs = Number(configs[undoConfig] ?? 0)
       this.initialPartitions = Number(configs[initialPartitionsConfig]) || undefined
       this.#lacksUndo = !found.some((config) => config.name === undoConfig && config.source === 'topic')
       this.tombstoneRetentionMs = configs['cleanup.policy']?.includes('compact')
@@ -100,17 +93,8 @@ export class TableTopic {
     if (found.partitions.length > length)
       this.#fail(
         'partitions were added to its topic, which changes the partition of keys',
-        `open the table again, with the same partitionOf as before, or else with (key) => partitionOfKey(key, ${length})`,
+        `keep each key in its partition: give every producer and the partitionOf of every table the rule for ${length} partitions, by default (key) => partitionOfKey(key, ${length}), and open the table again`,
       )
-  }
-
-  /** Whether the partition's leader refuses an append after partitions were added. */
-  leaderCountsPartitions(partition: number): Promise<boolean> {
-    const cluster = this.#cluster
-    const ask = async () =>
-      (await cluster.levelMax((await cluster.metadata.leader(this.name, partition)).leader)) >=
-      stateConditionLevel
-    return ask().catch(() => false)
   }
 
   #fail(why: string, advice: string): never {
@@ -165,11 +149,10 @@ function valueConfigs({ configs = {} }: TableSettings): Configs {
   }
 }
 
+/** Apache Kafka has no snapshots. */
 async function eventConfigs(cluster: Cluster): Promise<Configs> {
-  const level = findFeatureLevel(await describeFeatures(cluster))?.level
-  if (level === undefined) return { 'cleanup.policy': 'delete' }
-  const undo = level >= undoSinceLevel ? { [undoConfig]: `${dayMs}` } : { 'lograft.snapshot.keep': '3' }
-  return { 'cleanup.policy': 'snapshot', ...undo }
+  if (findFeatureLevel(await describeFeatures(cluster)) === undefined) return { 'cleanup.policy': 'delete' }
+  return { 'cleanup.policy': 'snapshot', [undoConfig]: `${dayMs}` }
 }
 
 function hazardOf({ topic, fold, snapshot }: TableSettings, configs: Configs): TableFailed | null {

@@ -33,12 +33,6 @@ const saveMs = 500
 const inspectMs = 10_000
 const clockCheckMs = 500
 
-const unguardedRead =
-  'an update reads keys that may be in other partitions, whose writes cause no conflict, so a check for uniqueness can admit duplicates. ' +
-  'Make the unique value the key, or use one partition'
-const incompleteRead =
-  'an update reads size or iterates, which leaves out the failed keys. table.failedKeys lists them'
-
 interface Parts extends WriterContext {
   readonly snapshots: TableSnapshots
 }
@@ -125,19 +119,26 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
 
   /**
    * The reader, for a read that makes a running `decide` depend on every key.
-   * @throws KeyFailed if that `decide` would overlook a key that a later version has
+   * @throws InvalidArgument if that `decide` would read other partitions, and KeyFailed if it would overlook a key
    */
   get #wholeTable(): TableReader {
     const { reader, topic } = this.#parts
     if (reader.deciding === null) return reader
-    reader.deciding.readAll()
-    if (reader.states.length > 1) this.model.warnOnce(unguardedRead)
-    for (const { doubts } of reader.states)
-      for (const { kind, neededVersion, why, advice } of doubts.values()) {
-        if (neededVersion !== undefined) throw new KeyFailed(topic.name, why, advice)
-        if (kind === 'failed') this.model.warnOnce(incompleteRead)
-      }
+    if (reader.states.length > 1)
+      this.#refuseRead(reader.deciding, 'size or iteration covers other partitions')
+    reader.deciding.readsAll = true
+    const [doubt] = reader.states[0]?.doubts.values() ?? []
+    if (doubt !== undefined) throw new KeyFailed(topic.name, doubt.why, doubt.advice)
     return reader
+  }
+
+  /** A write to another partition causes no conflict, so a decision that rests on one could be wrong. */
+  #refuseRead(drafts: Drafts, what: string): never {
+    drafts.refusal = new InvalidArgument(
+      `an update of table ${this.model.settings.topic} may read only the keys of its own partition, and ${what}. ` +
+        'To keep a value unique, make it the key, or use one partition. If a stale value will do, read it before the update',
+    )
+    throw drafts.refusal
   }
 
   /** The number of keys. */
@@ -162,10 +163,7 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
     return this.#cluster.clock.monotonic() - this.#currentAt
   }
 
-  /**
-   * The keys that reject updates, each with its error. Such a key has no state either, and `size` and iteration leave it
-   * out, unless `evolve` has merely ignored an event of a later version without `minVersion`.
-   */
+  /** The keys that have no state and reject updates, each with its error. `size` and iteration leave them out. */
   get failedKeys(): [K, KeyFailed][] {
     const { reader, model, topic } = this.#parts
     return [...new Map(reader.states.flatMap(({ doubts }) => [...doubts]))].flatMap(
@@ -194,6 +192,7 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
   /**
    * Calls the listener after a key has changed, with undefined if it was deleted. Changes that arrive together are
    * reported once. The listener is not awaited, and its errors are logged. Returns a function that ends the calls.
+   * While a table has a listener, its updates conflict with every record of their partition.
    */
   watch(listener: (key: K, state: S | undefined) => unknown): () => void {
     checkFunction('listener', listener)
@@ -253,19 +252,22 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
   #textOf(key: K): StateText {
     const [reader, id] = [this.#parts.reader, this.model.idOf(key)]
     const stored = reader.find(id)?.text
-    const text = reader.deciding === null ? stored : this.#draftOf(id, stored, reader.deciding)
+    const text = reader.deciding === null ? stored : this.#draftOf(key, id, stored, reader.deciding)
     const doubt = reader.doubtOf(id)
-    if (doubt?.kind === 'failed') throw new KeyFailed(this.model.settings.topic, doubt.why, doubt.advice)
+    if (doubt !== undefined) throw new KeyFailed(this.model.settings.topic, doubt.why, doubt.advice)
     return text
   }
 
-  #draftOf(id: string, stored: StateText, drafts: Drafts): StateText {
-    const { states, watchers } = this.#parts.reader
+  #draftOf(key: K, id: string, stored: StateText, drafts: Drafts): StateText {
+    const { states } = this.#parts.reader
     const { partition, readIds } = drafts
-    const isKnown = states.length === 1 || readIds?.has(id) || states[partition]?.entries.has(id)
-    if (!isKnown && !this.model.belongsIn(id, partition, states.length)) this.model.warnOnce(unguardedRead)
-    // A `decide` that reads the table may also consult an index that a listener keeps.
-    if (watchers.size > 0) drafts.readAll()
+    const isOwn =
+      states.length === 1 ||
+      readIds.has(id) ||
+      (stored === undefined
+        ? this.model.belongsIn(key, partition, states.length)
+        : states[partition]?.entries.has(id) === true)
+    if (!isOwn) this.#refuseRead(drafts, 'it has read a key of another partition')
     return drafts.read(id, stored)
   }
 
@@ -385,7 +387,8 @@ export class EventTable<S, E, K = string> extends Table<S, K> {
   /**
    * Calls `decide` with the key's current state, appends the events that it returns atomically, and resolves with the
    * state after them. `decide` must be synchronous. It runs again after a conflict, and only its last run counts.
-   * Reads of the table within it include the earlier updates of this instance in the same partition.
+   * Reads of the table within it include the earlier updates of this instance. Reading a key of another partition
+   * fails the update.
    * @throws what `decide` or `evolve` throws, or a KafkaError. Nothing is written unless its `mayHaveSucceeded` is true
    */
   async update(key: K, decide: (state: S) => readonly E[], options: TableCallOptions = {}): Promise<S> {
@@ -427,7 +430,8 @@ export class ValueTable<V, I = V, K = string> extends Table<V, K> {
 
   /**
    * Like `EventTable.update`, but `decide` returns the new value, null to delete the key, or undefined to write nothing.
-   * It needs lograft brokers.
+   * It fails if it would erase a field that a later version of the value's registered schema has added. It needs
+   * lograft brokers.
    */
   async update(
     key: K,

@@ -30,10 +30,9 @@ export class Unsaved {
   }
 
   /** A version without a snapshot saves at once if it succeeds another, or if the log cannot rebuild its state. */
-  noteSeries({ hasNames, series, logStart }: PartitionSeries, id: SeriesId): void {
+  noteSeries({ series, logStart }: PartitionSeries, id: SeriesId): void {
     const saved = series.filter(({ name, snapshots }) => name === id.name && snapshots.length > 0)
-    if (hasNames && !saved.some((one) => isSameSeries(one, id)) && (saved.length > 0 || logStart > 0))
-      this.makeDue()
+    if (!saved.some((one) => isSameSeries(one, id)) && (saved.length > 0 || logStart > 0)) this.makeDue()
   }
 
   isDueByCount(every: number, stateBytes: number): boolean {

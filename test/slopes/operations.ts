@@ -230,7 +230,11 @@ export const operations = {
     topicConfigs: { 'cleanup.policy': 'snapshot' },
     async prepare({ client, topic }) {
       const open = () =>
-        client.table(topic, { initial: () => '', evolve: (_, id: string) => id, snapshot: { every: 1 } })
+        client.table(topic, {
+          initial: () => '',
+          evolve: (_, id: string) => id,
+          snapshot: { name: 'default', keepHistory: false, every: 1 },
+        })
       const lasting = await open()
       return async (id) => {
         await using passing = await open()

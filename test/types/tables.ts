@@ -23,6 +23,8 @@ const stock = await client.table('stock', {
   evolve: (count, event: { type: 'add'; change: number } | { type: 'drop' }) =>
     event.type === 'add' ? count + event.change : null,
   snapshot: {
+    name: 'counts',
+    keepHistory: true,
     version: 2,
     migrate: (old: string) => Number(old),
     minVersion: ({ type }) => (type === 'drop' ? 2 : undefined),
@@ -39,6 +41,11 @@ await stock.update('lamp', async () => [])
 await stock.put('lamp', 1)
 // @ts-expect-error: evolve needs initial
 await client.table('stock', { evolve: () => 1 })
+const fold = { initial: () => 0, evolve: () => 1 }
+// @ts-expect-error: snapshot needs a name
+await client.table('stock', { ...fold, snapshot: { keepHistory: true } })
+// @ts-expect-error: snapshot needs keepHistory
+await client.table('stock', { ...fold, snapshot: { name: 'counts' } })
 
 is<Serde<{ id: bigint }>>()(json<{ id: bigint }>({ exactIntegers: true }))
 is<unknown>()((await client.table('prices')).get('tea'))
@@ -70,7 +77,7 @@ names.get('1')
 // @ts-expect-error: the topic is not declared
 await typed.table('other')
 
-const snapshot = { name: 'sums', every: 100 }
+const snapshot = { name: 'sums', keepHistory: true, every: 100 }
 const sums = await client.table('sums', {
   isolateKeys: true,
   initial: () => 0,

@@ -27,8 +27,6 @@ export interface StateCondition {
   readonly producerKeyHashes: readonly number[]
 }
 
-export const stateConditionLevel = 8
-
 /**
  * Produce with acks=all of one batch, which is appended only if the partition ends at `expectedEnd`; otherwise the
  * error is OFFSET_OUT_OF_RANGE. This is optimistic concurrency for a client that has read the partition to its end.

@@ -117,10 +117,9 @@ function retirementOf(pair: PartitionPair, { name, version }: SeriesId): Migrati
   )
 }
 
-/** Whether snapshots without a name suffice, which a target of any release accepts. */
+/** Whether snapshots without a name suffice. */
 function isUnnamedOnly({ inSource, inTarget }: PartitionPair): boolean {
-  const isPlain = (one: StoredSeries) =>
-    one.isIndexed && !one.keepsHistory && (one.version === 1 || inTarget?.hasNames === false)
+  const isPlain = (one: StoredSeries) => one.isIndexed && !one.keepsHistory && one.version === 1
   return [...inSource.series, ...(inTarget?.series ?? [])].every(isPlain)
 }
 
@@ -169,7 +168,7 @@ function seriesChanges(
         admin.discardSnapshot({ ...place, offset, name, version }),
       )
     if (canDiscard) return { ...changeTo(resource, `discard the ${what}`, discard), isDiscard: true }
-    if (present.length === 1 && offset === newest?.offset && inTarget?.hasNames)
+    if (present.length === 1 && offset === newest?.offset)
       return changeTo(resource, `replace the ${what}`, () => copySnapshot(pair, newest, true))
     return noteOn(resource, `the target needs its ${what}, until the source saves a newer one`)
   })

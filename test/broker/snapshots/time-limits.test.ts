@@ -71,7 +71,7 @@ test('a new limit on a plain snapshot topic is refused', snapshot, async (t, { c
   const table = {
     initial: () => 0,
     evolve: (sum: number) => sum,
-    snapshot: { every: 1 },
+    snapshot: { name: 'default', keepHistory: false, every: 1 },
     configs: { 'retention.ms': '1d' },
   }
   await t.rejects(client.table('sums', table), refusal)

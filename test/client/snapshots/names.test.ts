@@ -5,7 +5,6 @@ import t, { type Test } from 'tap'
 import { Client, type NewSnapshot } from '../../../client/client.ts'
 import { crc32c } from '../../../src/base/crc32c.ts'
 import { type ClusterOptions, startCluster } from '../../../src/testkit/embedded/embedded.ts'
-import { RealTimeCluster } from '../../support/real-time-cluster.ts'
 import { until } from '../../support/until.ts'
 
 const topic = 'carts'
@@ -147,18 +146,4 @@ t.test('Write allows a save, but neither a replacement nor a retirement', async 
   const denied = { code: 'TOPIC_AUTHORIZATION_FAILED' }
   await t.rejects(client.snapshots.save({ ...snapshot, replace: true }), denied)
   await t.rejects(client.admin().retireSnapshots({ topic, name: 'app', allowLoss: true }), denied)
-})
-
-t.test('below feature level 8, a name is refused and an unnamed table saves', async (t) => {
-  const client = (
-    await RealTimeCluster.start(t, 1, { controllers: 1, settings: { featureLevelMax: 7 } })
-  ).client()
-  const open = (snapshot: object) => client.table(topic, { initial: () => 0, evolve: () => 1, snapshot })
-  for (const snapshot of [{ name: 'a' }, { keepHistory: true }])
-    await t.rejects(open(snapshot), /feature level 8/)
-  await t.rejects(client.snapshots.save({ ...place, name: 'a', offset: 0, content: 'a' }), /feature level 8/)
-  const table = await open({ every: 1, version: 2 })
-  await table.update('a', () => [1])
-  await table.close()
-  t.match(await client.snapshots.list(topic), [{ offset: 1 }])
 })

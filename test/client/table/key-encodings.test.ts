@@ -19,7 +19,7 @@ function open({ client, cluster }: Stage, change: object, options: TableOptions<
   return client.typed({ [topic]: { key, value: json<number>() } }).table(topic, {
     initial: () => 0,
     evolve: (count, change) => count + change,
-    snapshot: { every: 1 },
+    snapshot: { name: 'default', keepHistory: false, every: 1 },
     partitions: 4,
     isolateKeys: true,
     ...options,
@@ -79,7 +79,7 @@ test('no snapshot replaces the events of a key in two partitions, so they can be
     client.typed({ [topic]: { key: json(), value: json() } }).table(topic, {
       initial: () => 0,
       evolve: (count) => count + 1,
-      snapshot: { every: 1 },
+      snapshot: { name: 'default', keepHistory: false, every: 1 },
       partitions: 2,
       partitionOf: (key) => key.length - 1,
       isolateKeys: true,

@@ -11,8 +11,7 @@ interface Event {
 }
 
 type Options = EventTableOptions<number, Event>
-type Release = '0.8' | '0.9' | 'current'
-export type OldClients = Readonly<Record<Exclude<Release, 'current'>, typeof Client>>
+type Release = 'previous' | 'current'
 
 /** A release of a service, with the state that a replay of a key's events gives it. */
 interface Service {
@@ -42,18 +41,11 @@ const logger = { debug() {}, info() {}, warn() {}, error() {} }
 const [pilotKey = ''] = busyKeys
 
 /** Each version has its own unit, so that a state of the wrong version shows. */
-function ledger(
-  name: string | undefined,
-  version: number,
-  { declares = false, isWrong = false } = {},
-): Service {
+function ledger(name: string, version: number, { declares = false, isWrong = false } = {}): Service {
   const migrate = (old: number, from: number) => (isWrong ? 0 : (old / from) * version)
   const evolve = (sum: number, { kind, cents }: Event) => (kind > version ? sum : sum + cents * version)
-  const snapshot = {
-    ...{ every: 3, version, migrate },
-    ...(name !== undefined && { name }),
-    ...(declares && { minVersion: ({ kind }: Event) => kind }),
-  }
+  const minVersion = ({ kind }: Event) => (declares || kind === 1 ? kind : undefined)
+  const snapshot = { name, keepHistory: false, every: 3, version, migrate, minVersion }
   return {
     title: `version ${version} of the ledger`,
     options: { initial: () => 0, evolve, snapshot },
@@ -67,57 +59,59 @@ function counter(title: string, snapshot: NonNullable<Options['snapshot']>): Ser
   return { title, options, replay: (events) => 100 + events.length, client: 'current' }
 }
 
-/** The same code on an earlier client, which knows no `minVersion`. */
-function onClient(client: Release, service: Service, saves: boolean): Service {
-  const { minVersion: _, every, ...rest } = service.options.snapshot
-  const snapshot = { ...rest, ...(saves && every !== undefined && { every }) }
+/** The same code on the previous client, which needs no name, and leaves the events of new kinds undeclared. */
+function onPreviousClient(service: Service): Service {
+  const { name, keepHistory: _, ...rest } = service.options.snapshot
+  const minVersion = ({ kind }: Event) => (kind === 1 ? 1 : undefined)
+  const snapshot = {
+    ...rest,
+    minVersion,
+    ...(name !== 'default' && { name }),
+  } as Service['options']['snapshot']
   return {
     ...service,
-    title: `${service.title} on ${client}`,
+    title: `${service.title} on the previous client`,
     options: { ...service.options, snapshot },
-    client,
+    client: 'previous',
   }
 }
 
-/** What a service may do with a key that has these events. */
-function accessOf({ options, client }: Service, events: readonly Written[]): 'update' | 'read' | 'none' {
-  const { name, version = 1, minVersion } = options.snapshot
-  // A service understands what it has written itself.
-  const ofOthers = events.filter(({ writer }) => writer.options !== options)
-  const unknown = ofOthers.filter(
-    ({ kind, writer }) => kind > version && writer.options.snapshot.name === name,
+/** Whether a key with these events has to fail for a service. */
+function mustFail({ options, client }: Service, events: readonly Written[]): boolean {
+  const { name = 'default', version = 1 } = options.snapshot
+  return events.some(
+    ({ kind, writer }) =>
+      kind > version &&
+      (writer.options.snapshot.name ?? 'default') === name &&
+      writer.options !== options &&
+      (client === 'current' || writer.client === 'current'),
   )
-  const isDeclared = unknown.some(({ writer }) => writer.options.snapshot.minVersion !== undefined)
-  if (client === 'current' && isDeclared) return 'none'
-  const noticesIgnored =
-    client === '0.9' || (client === 'current' && name !== undefined && minVersion === undefined)
-  return noticesIgnored && unknown.some(({ writer }) => writer.client !== '0.8') ? 'read' : 'update'
 }
 
-/** With an even seed the ledger has no name, and is taken over from a client of 0.8. Otherwise that client runs beside it. */
-export async function live(seed: number, oldClients: OldClients): Promise<void> {
+/** With an even seed the ledger continues an unnamed table of the previous client. Otherwise that table runs beside it. */
+export async function live(seed: number, previousClient: typeof Client): Promise<void> {
   await using cluster = await startCluster()
-  await new Life(cluster, seed, oldClients).run()
+  await new Life(cluster, seed, previousClient).run()
 }
 
 class Life {
   readonly #cluster: Cluster
   readonly #random: SeededRandom
-  readonly #name: string | undefined
+  readonly #name: string
   readonly #clients: Readonly<Record<Release, typeof Client>>
-  readonly #old = onClient('0.8', ledger(undefined, 1), true)
-  readonly #projection = counter('the projection', { name: 'counts', every: 2 })
+  readonly #old = onPreviousClient(ledger('default', 1))
+  readonly #projection = counter('the projection', { name: 'counts', keepHistory: false, every: 2 })
   /** Every event that was acknowledged, and not undone by a restore. */
   readonly #events: Written[] = []
   #ledger: Service
   #lastVersion = 1
 
-  constructor(cluster: Cluster, seed: number, oldClients: OldClients) {
+  constructor(cluster: Cluster, seed: number, previousClient: typeof Client) {
     this.#cluster = cluster
     this.#random = new SeededRandom(seed)
-    this.#name = seed % 2 === 0 ? undefined : 'balances'
+    this.#name = seed % 2 === 0 ? 'default' : 'balances'
     this.#ledger = ledger(this.#name, 1)
-    this.#clients = { ...oldClients, current: Client }
+    this.#clients = { previous: previousClient, current: Client }
   }
 
   async run(): Promise<void> {
@@ -127,7 +121,7 @@ class Life {
       () => this.#deploy(),
       () => this.#deployAndRollBack(),
       () => this.#canary(this.#nextVersion({ declares: true })),
-      () => this.#canaryOnOldClient(),
+      () => this.#canary(onPreviousClient(this.#nextVersion())),
       () => this.#visitOnPreviousClient(),
       () => this.#copyOptions(),
       () => this.#crash(),
@@ -171,11 +165,9 @@ class Life {
     await this.#visitAll()
     await this.#pass(2)
     await this.#visitAll()
-    if (this.#name === undefined) await this.#visit(onClient('0.8', this.#ledger, true))
+    await this.#visit(onPreviousClient(this.#ledger))
     await using client = new Client({ bootstrap: this.#cluster.bootstrap, logger })
-    const versions = (await client.snapshots.series(topic)).filter(
-      ({ name }) => name === (this.#name ?? 'default'),
-    )
+    const versions = (await client.snapshots.series(topic)).filter(({ name }) => name === this.#name)
     assert.equal(versions.length, 2, 'old versions still hold the log')
     const left = (await this.#cluster.records(topic)).filter(({ partition }) => partition === 0)
     assert.equal(left.length, 0, 'the log does not follow the snapshots')
@@ -189,7 +181,7 @@ class Life {
     return ledger(this.#name, ++this.#lastVersion, { declares, isWrong })
   }
 
-  /** Nothing but its version tells the first ledger, on either client, that it has misread the canary's event. */
+  /** The canary's `minVersion` returns nothing for its event, which the first ledger must not misread on either client. */
   async #firstCanary(): Promise<void> {
     await this.#canary(this.#nextVersion({ declares: false }))
     await this.#visit(this.#old, 3)
@@ -226,15 +218,8 @@ class Life {
     }
   }
 
-  /** A client of 0.8 saves nothing here, because it would replace the snapshots of the ledger's version. */
-  #canaryOnOldClient(): Promise<void> {
-    const client = this.#name === undefined && this.#below(2) === 0 ? '0.8' : '0.9'
-    return this.#canary(onClient(client, this.#nextVersion(), client === '0.9'))
-  }
-
-  /** A client of 0.9 would save over the events of a later version, so it saves only while there are none. */
   #visitOnPreviousClient(): Promise<void> {
-    return this.#visit(onClient('0.9', this.#ledger, this.#isLatest), 3)
+    return this.#visit(onPreviousClient(this.#ledger), 3)
   }
 
   async #deploy(): Promise<void> {
@@ -299,7 +284,7 @@ class Life {
   }
 
   async #visitAll(): Promise<void> {
-    for (const service of [this.#ledger, this.#projection, ...(this.#name === undefined ? [] : [this.#old])])
+    for (const service of [this.#ledger, this.#projection, ...(this.#name === 'default' ? [] : [this.#old])])
       await this.#visit(service)
   }
 
@@ -322,7 +307,7 @@ class Life {
 
   /** The events form one batch, so that no snapshot falls between them by chance. */
   async #write({ table, service }: Instance, count: number, keys = busyKeys): Promise<void> {
-    const open = keys.filter((key) => accessOf(service, this.#eventsOf(key)) === 'update')
+    const open = keys.filter((key) => !mustFail(service, this.#eventsOf(key)))
     const events = Array.from({ length: count }, () => ({
       key: open[this.#below(open.length)] ?? '',
       kind: 1,
@@ -348,9 +333,9 @@ class Life {
 
   async #check({ table, service }: Instance): Promise<void> {
     await table.refresh()
-    const access = accessOf(service, this.#eventsOf(pilotKey))
+    const isFailed = mustFail(service, this.#eventsOf(pilotKey))
     const probe = table.update(pilotKey, () => [])
-    if (access === 'update') await probe
+    if (!isFailed) await probe
     else
       await assert.rejects(
         probe,
@@ -358,7 +343,7 @@ class Life {
         `${service.title} decides on an event that it misreads`,
       )
     for (const key of [...busyKeys, ...quietKeys]) {
-      if (key === pilotKey && access === 'none') {
+      if (key === pilotKey && isFailed) {
         assert.throws(() => table.get(key), { code: 'KEY_FAILED' }, `${service.title} reads a failed key`)
         continue
       }

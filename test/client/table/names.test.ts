@@ -4,7 +4,7 @@ import { mock } from 'node:test'
 import t from 'tap'
 import { type Client, KafkaError, partitionOfKey } from '../../../client/client.ts'
 import { TableSeries } from '../../../client/table/table-series.ts'
-import { openStock, simulatedTests, topic } from './fixture.ts'
+import { openStock, simulatedTests, snapshotOf, topic } from './fixture.ts'
 
 const test = simulatedTests(t)
 const log = { topic, partition: 0 }
@@ -72,23 +72,23 @@ test('corrected code does not inherit the states of a retired version', async (t
 for (const name of ['sums', 'default'])
   test(`the events of a stopped canary of ${name} stay until a later version saves them`, async (t, stage) => {
     const { client, cluster, logged } = stage
-    const snapshotOf = (version: number) => ({
+    const versionOf = (version: number) => ({
       every: 1,
       version,
       migrate: (count: number) => count,
-      ...(name !== 'default' && { name }),
+      name,
     })
     const withFee = (count: number, change: number) => count + change - (change < 0 ? 50 : 0)
-    await add(client, { ...trimming, snapshot: snapshotOf(1) }, 1000)
-    t.equal(await add(client, { snapshot: snapshotOf(2), evolve: withFee }, -100), 850)
+    await add(client, { ...trimming, snapshot: versionOf(1) }, 1000)
+    t.equal(await add(client, { snapshot: versionOf(2), evolve: withFee }, -100), 850)
     for (let day = 0; day < 9; day++) {
-      await add(client, { snapshot: snapshotOf(1) }, 1)
+      await add(client, { snapshot: versionOf(1) }, 1)
       await cluster.clock.advance('25h')
     }
     t.match(await client.snapshots.series(topic), [{ version: 1 }], 'the canary has been retired')
     t.equal((await cluster.records(topic)).length, 10)
     t.match(logged.join(), /its events are kept, because version 2 has written some/)
-    t.equal(await add(client, { snapshot: snapshotOf(3), evolve: withFee }), 859)
+    t.equal(await add(client, { snapshot: versionOf(3), evolve: withFee }), 859)
     await client.admin().retireSnapshots({ topic, name, version: 1 })
     t.strictSame(await cluster.records(topic), [])
   })
@@ -98,7 +98,12 @@ test("a later version's event also stays in the middle of a batch, as in a copy 
   await using stock = await openStock(client, { ...trimming, snapshot: sums })
   const producer = client.producer({ lingerMs: 100 })
   const send = (writer: string) =>
-    producer.send({ topic, key: 'lamp', value: '1', headers: { 'lograft.table.writer': writer } })
+    producer.send({
+      topic,
+      key: 'lamp',
+      value: '1',
+      headers: { 'lograft.table.writer': writer, 'lograft.table.needs': 'sums/1' },
+    })
   await Promise.all([send('sums/1'), send('sums/2')])
   t.equal(await stock.update('lamp', () => [1]), 3)
   await stock.close()
@@ -167,28 +172,30 @@ test('a different evolve under the same name deletes nothing until its snapshot 
   t.strictSame(await cluster.records(topic), [])
 })
 
-test('a running table keeps its events from unnamed code with a different initial state', async (t, stage) => {
-  const { client, cluster, sleep, logged } = stage
-  const options = { snapshot: { every: 100 } }
-  const owner = await openStock(client, options)
-  await owner.update('lamp', () => [50, 50])
-  await add(client, { snapshot: { every: 1 }, initial: () => 7 })
-  t.match(await client.snapshots.list(topic), [{ offset: 2 }])
-  await sleep('16s')
-  await owner.close()
+test('code with a different initial state under the same name saves nothing', async (t, stage) => {
+  const { client, cluster, logged } = stage
+  const options = { ...trimming, snapshot: { every: 100 } }
+  await add(client, options, 50, 50)
+  t.equal(await add(client, { snapshot: { every: 1 }, initial: () => 7 }), 107)
+  t.match(logged.join(), /belong to code with a different initial state/)
+  t.strictSame(await client.snapshots.list(topic), [])
   await cluster.clock.advance('2d')
-  t.match(logged.join(), /snapshot at offset 2 differs/)
   t.equal(await add(client, options), 100)
 })
 
-test('a table whose initial state was edited before its first snapshot can become strict', async (t, stage) => {
-  const { client, logged } = stage
-  await add(client, { snapshot: { every: 100 } }, 1)
-  const edited = { initial: () => 7, snapshot: { every: 1 } }
-  await add(client, edited, 1)
-  t.equal(await add(client, { ...edited, isolateKeys: true }, 1), 10)
-  t.match(await client.snapshots.list(topic), [{ offset: 2 }, { offset: 3 }])
-  t.match(logged, [/different initial state, which has saved none yet/])
+test('snapshot needs a name and keepHistory, and a later version needs minVersion', async (t, { client }) => {
+  const open = (snapshot: object) =>
+    client.table(topic, { initial: () => 0, evolve: () => 1, snapshot: snapshot as never })
+  for (const [snapshot, message] of [
+    [{ every: 1 }, /snapshot.name is required.*name: 'default'.*snapshot.keepHistory is required/],
+    [{ keepHistory: true, name: undefined }, /^snapshot.name is required/],
+    [{ name: 'sums', keepHistory: undefined }, /^snapshot.keepHistory is required/],
+    [{ name: 'sums', keepHistory: null }, /keepHistory must be/],
+    [{ name: null, keepHistory: true }, /name of a snapshot must/],
+    [{ name: 'sums', keepHistory: false, version: 2 }, /^snapshot.minVersion is required with version 2/],
+  ] as const)
+    await t.rejects(open(snapshot), { code: 'INVALID_ARGUMENT', message })
+  t.strictSame(await client.admin().listTopics(), [])
 })
 
 test('the order of properties and the time of a Date do not make an initial state different', async (t, {
@@ -198,31 +205,13 @@ test('the order of properties and the time of a Date do not make an initial stat
     client.table(topic, {
       initial,
       evolve: (state: ReturnType<typeof initial>) => ({ ...state, count: state.count + 1 }),
-      snapshot: sums,
+      snapshot: snapshotOf(sums),
       ...trimming,
     })
   const first = await open(() => ({ count: 0, at: new Date(1) }))
   await first.update('lamp', () => [1])
   await first.close()
   t.equal((await open(() => ({ at: new Date(2), count: 0 }))).get('lamp').count, 1)
-})
-
-test('old code rejects only the keys whose events it has wrongly ignored, and keeps those events', async (t, {
-  client,
-}) => {
-  const old = await openStock(client, {
-    snapshot: sums,
-    evolve: (count, change) => count + Math.max(0, change),
-  })
-  const next = await openStock(client, { snapshot: { name: 'sums', version: 2 } })
-  await Promise.all([next.update('lamp', () => [5, -5]), next.update('desk', () => [5, 0])])
-  await t.rejects(
-    old.update('lamp', () => [1]),
-    { code: 'KEY_FAILED', mayHaveSucceeded: false, message: /version 1 ignores it/ },
-  )
-  t.strictSame([old.get('lamp'), await old.update('desk', () => [1])], [5, 6])
-  await old.close()
-  t.strictSame(await client.snapshots.list(topic, sums), [])
 })
 
 test('a deleted key leaves a quiet partition', async (t, { client, cluster }) => {

@@ -35,7 +35,7 @@ t.test('the history stays linearizable when a leader and an instance are killed'
     )
   for (let round = 0; round < 100; round++) {
     await work()
-    if ((await client.snapshots.list('items')).length > 0) break
+    if ((await client.snapshots.list('items', { name: 'items' })).length > 0) break
   }
   const interrupted = work()
   const [items] = await client.admin().describeTopics(['items'])
@@ -47,5 +47,5 @@ t.test('the history stays linearizable when a leader and an instance are killed'
   await work()
   await history.check([...instances, start()].map(({ execute }) => execute))
   t.ok(history.count('written') > writtenBefore && history.count('refused') > 0)
-  t.ok((await client.snapshots.list('items')).length > 0)
+  t.ok((await client.snapshots.list('items', { name: 'items' })).length > 0)
 })

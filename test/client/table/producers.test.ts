@@ -246,21 +246,3 @@ test('an update whose attempts outlast a turn times out, and says why', async (t
     },
   )
 })
-
-for (const read of ['has', 'size'])
-  test(`an update warns once if ${read} reads other partitions`, async (t, { client, logged }) => {
-    const stock = await openStock(client, { partitions: 2, partitionOf: (key) => key.length % 2 })
-    await stock.update('lamp', () => [stock.get('lamp') + stock.get('desk')])
-    t.strictSame(logged, [])
-    for (const key of ['lamp', 'desk'])
-      await stock.update(key, () => [read === 'has' ? Number(stock.has('chair')) : stock.size])
-    t.match(logged, { length: 1, 0: /other partitions.*unique value the key/ })
-  })
-
-test('an update warns if size leaves out a key with a bad record', async (t, { client, logged }) => {
-  const stock = await openStock(client, { isolateKeys: true })
-  await client.producer().send({ ...desk, value: '{' })
-  await stock.refresh()
-  t.equal(await stock.update('lamp', () => [stock.size + 1]), 1)
-  t.match(logged.join(), /leaves out the failed keys/)
-})

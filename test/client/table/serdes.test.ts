@@ -29,7 +29,7 @@ test(
         initial: () => 0,
         evolve: (sum, event) =>
           'Deposited' in event ? sum + event.Deposited.cents : sum - event.Withdrawn.cents,
-        snapshot: { every: 1 },
+        snapshot: { name: 'default', keepHistory: false, every: 1 },
         partitions: 4,
         configs: { 'lograft.snapshot.undo.ms': 0 },
       })
@@ -112,7 +112,7 @@ test('keys that were written as doubles keep their bytes, partitions and states'
   const open = (exactIntegers: boolean) =>
     client
       .typed({ visits: { key: json<{ id: number | bigint }>({ exactIntegers }), value: json() } })
-      .table('visits', { ...fold, snapshot: { name: 'counts', every: 1 } })
+      .table('visits', { ...fold, snapshot: { name: 'counts', keepHistory: true, every: 1 } })
   const doubles = [5, 2 ** 53, 2 ** 60, -(2 ** 63), 1e20, 1e21, 6.02e23]
   const before = await open(false)
   await Promise.all(doubles.map((id) => before.update({ id }, () => [1])))
@@ -137,7 +137,7 @@ test('a table whose evolve now gets bigints continues with a new version, or wit
     rounding.table('wallets', {
       initial: () => 0,
       evolve: (sum, { wei }) => sum + Number(wei),
-      snapshot: { name: 'balances', every: 1 },
+      snapshot: { name: 'balances', keepHistory: false, every: 1 },
     })
   for (const expected of [1e18, 2e18]) {
     const old = await openOld()
@@ -147,7 +147,14 @@ test('a table whose evolve now gets bigints continues with a new version, or wit
   const exact = await client.table('wallets', {
     initial: () => 0n,
     evolve: (sum, { wei }: Deposit) => sum + BigInt(wei),
-    snapshot: { name: 'balances', every: 1, version: 2, migrate: (sum: number) => BigInt(sum) },
+    snapshot: {
+      name: 'balances',
+      keepHistory: false,
+      every: 1,
+      version: 2,
+      minVersion: () => 2,
+      migrate: (sum: number) => BigInt(sum),
+    },
   })
   t.equal(await exact.update('ada', () => [{ wei: 10n ** 18n + 1n }]), 3n * 10n ** 18n + 1n)
 })
@@ -160,13 +167,18 @@ test(
     const openOld = (name: string) =>
       client
         .typed({ ledger: { value: avro(registry, events) } })
-        .table('ledger', { ...fold, snapshot: { name } })
+        .table('ledger', { ...fold, snapshot: { name, keepHistory: true } })
     const running = await openOld('counts')
     await running.update('ada', () => [{ Deposited: {} }])
     const value = avro(registry, [...events, { type: 'record', name: 'Frozen', fields }])
     const next = await client.typed({ ledger: { value } }).table('ledger', {
       ...fold,
-      snapshot: { name: 'counts', version: 2, minVersion: (event) => ('Frozen' in event ? 2 : undefined) },
+      snapshot: {
+        name: 'counts',
+        keepHistory: true,
+        version: 2,
+        minVersion: (event) => ('Frozen' in event ? 2 : 1),
+      },
     })
     await Promise.all([
       next.update('ada', () => [{ Frozen: {} }]),

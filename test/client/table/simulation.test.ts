@@ -46,7 +46,7 @@ async function scenario({ cluster, start, sleep, stopFaults }: Simulation) {
   await Promise.all([...executors, ...executors].map(user))
   await stopFaults()
   await history.check([...executors, await openWarehouse(bootstrap, 'new')])
-  const snapshots = await new Client({ bootstrap }).snapshots.list('items')
+  const snapshots = await new Client({ bootstrap }).snapshots.list('items', { name: 'items' })
   return { written: history.count('written'), refused: history.count('refused'), snapshots: snapshots.length }
 }
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { text } from 'node:stream/consumers'
 import t from 'tap'
 import type { Client } from '../../../client/client.ts'
-import { openStock, simulatedTests, topic } from './fixture.ts'
+import { openStock, simulatedTests, snapshotOf, topic } from './fixture.ts'
 
 const test = simulatedTests(t)
 const log = { topic, partition: 0 }
@@ -15,6 +15,18 @@ const second = {
   snapshot: { every: 1, version: 2 },
 }
 const migrating = { ...second, snapshot: { ...second.snapshot, migrate: (count: number) => 100 * count } }
+
+/** It differs only for one state, so that the transitions in a snapshot need not reveal it. */
+const wrongAt = (wrong: number) => ({
+  ...first,
+  evolve: (count: number, change: number) => (count === wrong ? 665 : count) + change,
+})
+
+/** Saves a snapshot of a state that a replay does not give, and whose last transition is correct. */
+async function saveWrongState(client: Client, from: number): Promise<void> {
+  await using stock = await openStock(client, wrongAt(from))
+  await stock.update('lamp', () => [1, 1])
+}
 
 const newest = async (client: Client, version = 1) =>
   (await client.snapshots.list(topic, { version })).at(-1)?.offset
@@ -31,7 +43,12 @@ test('states that JSON would damage survive the deletion of their events', async
     none: undefined,
     long: 'é\n😀'.repeat(100_000),
   }
-  const options = { initial: (): unknown => null, evolve: () => state, ...first, ...trimming }
+  const options = {
+    initial: (): unknown => null,
+    evolve: () => state,
+    snapshot: snapshotOf({ every: 1 }),
+    ...trimming,
+  }
   const table = await client.table(topic, options)
   const keys = ['__proto__', '', 'é\n']
   await Promise.all(keys.map((key) => table.update(key, () => ['x'.repeat(50_000)])))
@@ -95,7 +112,7 @@ test('null from migrate is a state, and causes a warning', async (t, { client, l
   const stock = await client.table(topic, {
     initial: (): number | null => 0,
     evolve: (count: number | null) => count,
-    snapshot: { version: 2, migrate: () => null },
+    snapshot: snapshotOf({ version: 2, migrate: () => null }),
   })
   t.strictSame([...stock], [['lamp', null]])
   t.equal(logged.filter((message) => message.includes('migrate has returned null')).length, 1)
@@ -136,39 +153,39 @@ test('an instance whose snapshot is discarded rebuilds, and does not save the wr
   until,
 }) => {
   await addOne(client, first)
-  await addOne(client, { ...first, evolve: () => 666 })
+  await saveWrongState(client, 1)
   const stock = await openStock(client, first)
-  t.equal(stock.get('lamp'), 666)
-  await client.admin().discardSnapshot({ ...log, offset: 2 })
+  t.equal(stock.get('lamp'), 667)
+  await client.admin().discardSnapshot({ ...log, offset: 3 })
   await addOne(client, {})
-  await until(() => stock.get('lamp') === 3)
-  t.equal(await addOne(client, first), 4)
+  await until(() => stock.get('lamp') === 4)
+  t.equal(await addOne(client, first), 5)
 })
 
 test('a discard is noticed although a later snapshot exists', async (t, { client, sleep }) => {
-  await addOne(client, { ...first, evolve: () => 666 })
+  await saveWrongState(client, 0)
   const [saver, viewer] = [await openStock(client, first), await openStock(client, { snapshot: {} })]
-  await client.admin().discardSnapshot({ ...log, offset: 1 })
+  await client.admin().discardSnapshot({ ...log, offset: 2 })
   await addOne(client, first)
   for (let i = 0; i < 2; i++) {
     await addOne(client, {})
     await sleep('1s')
   }
-  t.equal((await openStock(client, { snapshot: {} })).get('lamp'), 4)
+  t.equal((await openStock(client, { snapshot: {} })).get('lamp'), 5)
   await sleep('16s')
-  t.strictSame([saver.get('lamp'), viewer.get('lamp')], [4, 4])
+  t.strictSame([saver.get('lamp'), viewer.get('lamp')], [5, 5])
 })
 
 test('a save that a discard overtakes is refused', async (t, { client, connect, cluster }) => {
-  await addOne(client, { ...first, evolve: () => 666 })
+  await saveWrongState(client, 0)
   const stock = await openStock(connect('slow'), first)
   await stock.update('lamp', () => [1])
   const fault = cluster.faults.disconnect({ api: 'Produce', clientId: 'slow' })
   await fault.whenFired()
-  await client.admin().discardSnapshot({ ...log, offset: 1 })
+  await client.admin().discardSnapshot({ ...log, offset: 2 })
   await fault.undo()
   await stock.close()
-  t.equal(await addOne(client, first), 3)
+  t.equal(await addOne(client, first), 4)
 })
 
 test('instances that agree do not rebuild when their snapshots are replaced', async (t, stage) => {

@@ -3,7 +3,6 @@
 import t from 'tap'
 import { Client, partitionOfKey } from '../../../client/client.ts'
 import { startCluster } from '../../../src/testkit/embedded/embedded.ts'
-import { RealTimeCluster } from '../../support/real-time-cluster.ts'
 import { warningLogger } from '../create-client.ts'
 import { openStock, simulatedTests, takeOne, topic } from './fixture.ts'
 
@@ -160,14 +159,6 @@ t.test('a user with only Read loads a table from its snapshot, and cannot write'
   })
   t.equal(view.get('lamp'), 2)
   t.match(warnings[0], /lacks DescribeConfigs/)
-})
-
-t.test('a cluster that cannot undo snapshots yet keeps several', async (t) => {
-  const cluster = await RealTimeCluster.start(t, 1, { controllers: 1, settings: { featureLevelMax: 6 } })
-  const client = cluster.client()
-  t.equal(await (await openStock(client, { snapshot: { every: 1 } })).update('lamp', () => [1]), 1)
-  const configs = await client.admin().describeConfigs(resource)
-  t.equal(configs.find(({ name }) => name === 'lograft.snapshot.keep')?.value, '3')
 })
 
 test('latest values of an unknown partitioner can be read, unless a key is in two partitions', async (t, {

@@ -1,12 +1,12 @@
 // @slow runs simulations
 import t from 'tap'
+import { json } from '../../../client/client.ts'
 import { TableSeries } from '../../../client/table/table-series.ts'
 import { failure } from '../failure.ts'
 import { openStock, simulatedTests, takeOne, topic } from './fixture.ts'
 import { plant } from './plant.ts'
 
 const test = simulatedTests(t)
-const strict = { isolateKeys: true }
 const outcomesOf = async (calls: Promise<unknown>[]) =>
   (await Promise.allSettled(calls)).map((one) =>
     one.status === 'fulfilled' ? one.value : (one.reason.code ?? one.reason.message),
@@ -155,7 +155,7 @@ test('a bad update fails alone, and writes nothing', async (t, { client, cluster
   const bad: [() => unknown, string][] = [
     [() => ['x'.repeat(3_000)], 'MESSAGE_TOO_LARGE'],
     [() => ['x'.repeat(2_000_000)], 'MESSAGE_TOO_LARGE'],
-    [() => [1, 1n, 2n], 'SERDE_FAILED'],
+    [() => [1, new Set([2])], 'SERDE_FAILED'],
     [() => Promise.reject(new Error('async')), 'INVALID_ARGUMENT'],
     [() => 1, 'INVALID_ARGUMENT'],
     ...[...results.keys()].map((event): [() => unknown, string] => [() => [1, event], 'INVALID_ARGUMENT']),
@@ -227,7 +227,7 @@ test('only the same key conflicts, also when the response to an append behind ot
   connect,
   cluster,
 }) => {
-  const [near, far] = [await openStock(client, strict), await openStock(connect('far'), strict)]
+  const [near, far] = [await openStock(client), await openStock(connect('far'))]
   cluster.faults.delayResponses({ api: 'Fetch', clientId: 'far', ms: 500 })
   await near.update('warm-up', () => [1])
   await far.refresh()
@@ -247,10 +247,71 @@ test('only the same key conflicts, also when the response to an append behind ot
 })
 
 test('a decision conflicts with every key that it reads', async (t, { client, connect }) => {
-  const tables = [await openStock(client, strict), await openStock(connect(), strict)]
+  const tables = [await openStock(client), await openStock(connect())]
   await Promise.all(tables.map((table, i) => table.update(`seat ${i}`, () => (table.size === 0 ? [1] : []))))
   await Promise.all(tables.map((table, i) => table.update(`${i}`, () => (table.has(`${1 - i}`) ? [] : [1]))))
   t.equal((await openStock(client)).size, 2)
+})
+
+test('an index that a listener keeps is guarded against updates and producers', async (t, {
+  client,
+  connect,
+}) => {
+  const claims = await Promise.all(
+    [client, connect()].map(async (one) => {
+      const users = await one.table<string>('users', { isolateKeys: true })
+      const taken = new Set<unknown>()
+      users.watch((_, address) => taken.add(address))
+      return (user: string, address: string) =>
+        users.update(user, () => (taken.has(address) ? undefined : address))
+    }),
+  )
+  for (const address of ['a', 'b', 'c']) {
+    const given = await Promise.all(claims.map((claim, i) => claim(`${address}${i}`, address)))
+    t.strictSame(given.filter(Boolean), [address])
+    await client.producer().send({ topic: 'users', key: address, value: `"other ${address}"` })
+    t.equal(await claims[1]?.('late', `other ${address}`), undefined)
+  }
+})
+
+for (const [kind, key] of [
+  ['string', undefined],
+  ['JSON', json<string>()],
+] as const)
+  test(`an update that reads another partition fails, with ${kind} keys`, async (t, { client, cluster }) => {
+    const partitionOf = (bytes: Buffer) => Number(bytes.includes('far'))
+    const users = await client
+      .typed({ users: { ...(key && { key }), value: json<number>() } })
+      .table('users', { partitions: 2, partitionOf })
+    await Promise.all([users.put('far', 1), users.put('near', 2)])
+    const swallow = () => t.throws(() => users.get('far'))
+    for (const read of [
+      () => users.get('far'),
+      () => users.has('far and new'),
+      () => users.size,
+      () => [...users],
+      swallow,
+    ])
+      await t.rejects(
+        users.update('ada', () => (read() ? 1 : 2)),
+        { code: 'INVALID_ARGUMENT', message: /only the keys of its own partition/ },
+      )
+    t.equal((await cluster.records('users')).length, 2)
+    t.equal(
+      await users.update('ada', () => (users.get('near') ?? 0) + (users.get('new') ?? users.get('ada') ?? 5)),
+      7,
+    )
+    t.equal(users.size, 3)
+  })
+
+test('an update that would overlook a failed key fails', async (t, { client }) => {
+  const stock = await openStock(client, { isolateKeys: true })
+  await client.producer().send({ topic, key: 'desk', value: '{' })
+  for (const read of [() => stock.size, () => [...stock].length])
+    await t.rejects(
+      stock.update('lamp', () => [read()]),
+      { code: 'KEY_FAILED' },
+    )
 })
 
 test('reads within an update see the earlier updates of its round', async (t, { client }) => {
@@ -309,10 +370,8 @@ test('an update needs no Fetch to apply the records before it, in order and once
   connect,
   cluster,
 }) => {
-  const options = { snapshot: { every: 1 }, ...strict }
-  const [near, far] = [await openStock(client, strict), await openStock(connect('far'), options)]
-  const changes: string[] = []
-  far.watch((key, count) => changes.push(`${key} ${count}`))
+  const options = { snapshot: { every: 1 } }
+  const [near, far] = [await openStock(client), await openStock(connect('far'), options)]
   cluster.faults.delayResponses({ api: 'Fetch', clientId: 'far', ms: 2000 })
   for (let count = 1; count <= 3; count++) {
     await near.update('desk', () => [1])
@@ -321,7 +380,7 @@ test('an update needs no Fetch to apply the records before it, in order and once
   }
   await near.update('desk', () => [1])
   await far.refresh()
-  t.equal(changes.join(), 'desk 1,lamp 1,desk 2,lamp 2,desk 3,lamp 3,desk 4')
+  t.strictSame([far.get('desk'), far.get('lamp')], [4, 3])
   await far.close()
   t.match(await client.snapshots.list(topic), [{ offset: 6 }, { offset: 7 }])
   t.strictSame([...(await openStock(client, options))], [...near])

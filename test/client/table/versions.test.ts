@@ -3,8 +3,8 @@
 /** Events that need a later version, and versions that were not raised. */
 import { text } from 'node:stream/consumers'
 import t from 'tap'
-import { type Client, type EventTableOptions, json, type Serde } from '../../../client/client.ts'
-import { simulatedTests } from './fixture.ts'
+import { type Client, json, type Serde } from '../../../client/client.ts'
+import { type StockOptions, simulatedTests, snapshotOf } from './fixture.ts'
 
 const test = simulatedTests(t)
 const topic = 'accounts'
@@ -13,7 +13,7 @@ interface Event {
   readonly type: string
   readonly cents: number
 }
-type Options = Partial<EventTableOptions<number, Event>>
+type Options = StockOptions<Event>
 
 /** Version 2 adds transfers. */
 const open = (client: Client, version: number, { snapshot, ...options }: Options = {}) =>
@@ -23,13 +23,13 @@ const open = (client: Client, version: number, { snapshot, ...options }: Options
       if (type === 'Closed') return null
       return type === 'Booked' || version >= 2 ? sum + cents : sum
     },
-    snapshot: { every: 1, version, ...snapshot },
+    snapshot: snapshotOf({ every: 1, version, ...snapshot }),
     ...options,
   })
 
 const booked = (cents: number) => [{ type: 'Booked', cents }]
 const transferred = () => [{ type: 'Transferred', cents: -100 }]
-const minVersion = ({ type }: Event) => (type === 'Transferred' ? 2 : undefined)
+const minVersion = ({ type }: Event) => (type === 'Transferred' ? 2 : 1)
 
 for (const snapshot of [{}, { name: 'sums' }])
   test(`old code with ${JSON.stringify(snapshot)} fails the key of a declared event`, async (t, stage) => {
@@ -57,18 +57,30 @@ for (const snapshot of [{}, { name: 'sums' }])
     t.equal((await open(client, 1, { snapshot: { name: 'other' } })).get('ada'), 0)
   })
 
-for (const declaring of ['old', 'next'])
-  test(`an ignored event only warns if the ${declaring} code has minVersion`, async (t, {
+test('an event for which minVersion returns nothing needs the version that writes it', async (t, {
+  client,
+}) => {
+  const [first, second] = [await open(client, 1), await open(client, 2)]
+  const third = await open(client, 3, { snapshot: { minVersion: ({ cents }) => [undefined, 1, 2][cents] } })
+  await Promise.all([0, 1, 2].map((cents) => third.update(`${cents}`, () => booked(cents))))
+  await Promise.all([first.refresh(), second.refresh()])
+  t.strictSame(
+    [first, second, third].map(({ failedKeys }) => failedKeys.map(([key]) => key)),
+    [['0', '2'], ['0'], []],
+  )
+})
+
+for (const headers of [{ 'lograft.table.writer': 'default/2' }, { 'lograft.table.version': '2' }])
+  test(`a stored event with only ${Object.keys(headers).join()} needs that version`, async (t, {
     client,
-    logged,
   }) => {
-    const optionsOf = (code: string) => ({
-      snapshot: { name: 'sums', ...(code === declaring && { minVersion: () => undefined }) },
-    })
-    const [old, next] = [await open(client, 1, optionsOf('old')), await open(client, 2, optionsOf('next'))]
-    await next.update('ada', transferred)
-    t.equal(await old.update('ada', () => booked(1)), 1)
-    t.match(logged.join(), /version 2 has written events.*minVersion/)
+    const old = await open(client, 1)
+    await client.producer().send({ topic, key: 'ada', value: JSON.stringify(transferred()[0]), headers })
+    await t.rejects(
+      old.update('ada', () => booked(1)),
+      { code: 'KEY_FAILED', message: /needs version 2/ },
+    )
+    t.equal((await open(client, 2)).get('ada'), -100)
   })
 
 test('a wrong minVersion writes nothing', async (t, { client, cluster }) => {
@@ -88,17 +100,28 @@ test('a changed evolve is noticed by a rare event, also after a restart', async 
   }
   await open(client, 2, { snapshot: { ...options.snapshot, version: 2 } })
   t.strictSame(logged, [])
-  await open(client, 2, options)
-  t.match(logged, [/evolve gives a different result for the event at offset 0 .* raise snapshot.version/])
+  t.equal((await open(client, 2, options)).get('ada'), 4851)
+  t.match(logged, [
+    /replayed, because evolve gives a different result for the event at offset 0 .* raise snapshot.version/,
+  ])
 })
 
-test('a changed evolve is noticed after the events are deleted', async (t, { client, cluster, logged }) => {
+test('a changed evolve fails once the events are deleted', async (t, { client, cluster }) => {
   const table = await open(client, 1, { configs: { 'lograft.snapshot.undo.ms': 0 } })
   await table.update('ada', transferred)
   await table.close()
   t.strictSame(await cluster.records(topic), [])
-  await open(client, 1, { evolve: () => JSON.parse('throws') })
-  t.match(logged, [/evolve gives a different result/])
+  for (const evolve of [() => 7, () => JSON.parse('throws')])
+    await t.rejects(open(client, 1, { evolve }), {
+      code: 'TABLE_FAILED',
+      message: /evolve gives a different result .* below offset 1 were deleted/,
+      advice: /raise snapshot.version/,
+    })
+  t.equal(await (await open(client, 1)).update('ada', () => booked(1)), 1, 'the right code is unharmed')
+  t.equal(
+    (await open(client, 2, { evolve: (sum) => sum, snapshot: { migrate: (sum: number) => sum } })).get('ada'),
+    0,
+  )
 })
 
 test('a different order of properties is no changed evolve', async (t, { client, logged }) => {
@@ -109,7 +132,7 @@ test('a different order of properties is no changed evolve', async (t, { client,
     await using table = await client.table(topic, {
       initial: () => ({}),
       evolve: () => state,
-      snapshot: { every: 1 },
+      snapshot: { name: 'default', keepHistory: false, every: 1 },
     })
     await table.update('ada', () => [1])
   }
@@ -133,25 +156,15 @@ test('a snapshot keeps no event of a deleted key, nor one that its predecessor c
 
 test('a start from a snapshot does not wait for the serde of its events', async (t, { client }) => {
   const openWith = (value: Serde<number>) =>
-    client
-      .typed({ [topic]: { value } })
-      .table(topic, { initial: () => 0, evolve: (sum, cents) => sum + cents, snapshot: { every: 1 } })
+    client.typed({ [topic]: { value } }).table(topic, {
+      initial: () => 0,
+      evolve: (sum, cents) => sum + cents,
+      snapshot: { name: 'default', keepHistory: false, every: 1 },
+    })
   const table = await openWith(json())
   await table.update('ada', () => [5])
   await table.close()
   t.equal((await openWith({ ...json(), deserialize: () => new Promise(() => {}) })).get('ada'), 5)
-})
-
-test('a declaration does not weaken conflicts', async (t, { client, connect }) => {
-  const tables = await Promise.all(
-    [client, connect()].map((one) => open(one, 2, { snapshot: { minVersion } })),
-  )
-  const claims = tables.map((table, i) => {
-    let isTaken = false
-    table.watch(() => (isTaken = true))
-    return table.update(`${i}`, () => (isTaken ? [] : booked(1)))
-  })
-  t.strictSame((await Promise.all(claims)).sort(), [0, 1])
 })
 
 test('an event that is not new fails the table whose evolve throws', async (t, { client }) => {
@@ -247,16 +260,22 @@ test("old code saves over another producer's events if no version can lose them"
   t.match(logged.join(), /not NAME\/VERSION/)
 })
 
-test('the snapshots of a changed evolve do not silence its warning', async (t, { client, logged }) => {
+test('two kinds of evolve under one name each replay, and delete nothing', async (t, { client, cluster }) => {
   const run = async (version: number, factor: number) => {
     await using table = await open(client, version, { evolve: (sum, { cents }) => sum + cents * factor })
-    await table.update('ada', () => booked(1))
+    return await table.update('ada', () => booked(1))
   }
-  for (const factor of [1, 2, 2]) await run(1, factor)
-  const remedy =
-    /after offset 1 mix .* snapshot discard accounts --name default\/1 --partition 0 within the undo/
-  t.match(logged, [remedy, remedy])
-  await run(2, 2)
-  await run(2, 2)
-  t.equal(logged.length, 2)
+  t.strictSame([await run(1, 1), await run(1, 10)], [1, 20])
+  await cluster.clock.advance('3d')
+  t.strictSame([await run(1, 1), await run(1, 10), await run(2, 10)], [3, 40, 50])
+})
+
+test('a stored snapshot that is known to mix two kinds of evolve is not restored', async (t, { client }) => {
+  const table = await open(client, 1, { snapshot: { every: 100 } })
+  await table.update('ada', () => booked(1))
+  await table.close()
+  const content =
+    '{"format":"lograft.table/1","version":1,"initial":"0","mixedAfter":1}\n[["ada","666"]]\n"end"\n'
+  await client.snapshots.save({ topic, partition: 0, offset: 1, content })
+  t.equal((await open(client, 1)).get('ada'), 1)
 })

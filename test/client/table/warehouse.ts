@@ -49,7 +49,7 @@ export async function openWarehouse(bootstrap: string, clientId: string): Promis
   const items = await client.table('items', {
     initial,
     evolve,
-    snapshot: { every: 10 },
+    snapshot: { name: 'items', keepHistory: false, every: 10 },
     partitions: 2,
     configs: { 'lograft.snapshot.undo.ms': 0 },
   })

@@ -22,17 +22,20 @@ async function checkNamedSnapshots(t: Test, client: Client): Promise<void> {
   await using counts = await client.table('accounts', {
     initial: () => 0,
     evolve: (count) => count + 1,
-    snapshot: { name: 'counts', every: 2 },
+    snapshot: { name: 'counts', keepHistory: false, every: 2 },
   })
   t.equal(counts.get('ada'), 4)
   await using second = await client.table('accounts', {
     initial: () => ({ sum: 0 }),
     evolve: (state, amount: number) => ({ ...state, sum: state.sum + amount }),
-    snapshot: { name: 'sums', version: 2, every: 2 },
+    snapshot: { name: 'sums', keepHistory: false, version: 2, minVersion: () => 2, every: 2 },
   })
   t.strictSame(second.get('ada'), { sum: 42, migrated: true })
-  await using first = await client.table('accounts', { ...sums, snapshot: { name: 'sums', every: 2 } })
-  t.equal(first.get('ada'), 42, 'the old version can be deployed again')
+  await using first = await client.table('accounts', {
+    ...sums,
+    snapshot: { name: 'sums', keepHistory: false, every: 2 },
+  })
+  t.throws(() => first.get('ada'), /offset 2 .* needs version 2/, 'version 2 has not declared its events')
 }
 
 async function checkSegmentLists(t: Test, client: Client): Promise<void> {

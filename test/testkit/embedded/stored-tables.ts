@@ -30,7 +30,8 @@ const openStock = (client: Client) =>
       count: count + BigInt(change),
       days: days.set(by, new Date(0)),
     }),
-    snapshot: { every: 3, version: 2 },
+    // The releases have stored this table without a name.
+    snapshot: { name: 'default', keepHistory: false, every: 3, version: 2, minVersion: () => 2 },
   })
 
 const newestState = async (client: Client): Promise<string> =>

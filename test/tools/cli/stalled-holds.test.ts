@@ -2,8 +2,9 @@
 // @release
 /** An abandoned name and a rolled-back version reach the operator: by metric, event, status and `topic retention`. */
 import t from 'tap'
-import { Client, type EventTableOptions } from '../../../client/client.ts'
+import { Client } from '../../../client/client.ts'
 import { startCluster } from '../../../src/testkit/embedded/embedded.ts'
+import { type StockOptions, snapshotOf } from '../../client/table/fixture.ts'
 import { commandsFor } from './executable.ts'
 
 const events: string[] = []
@@ -20,11 +21,11 @@ await using client = new Client({
   logger: { debug() {}, info() {}, warn: note, error: note },
 })
 
-async function add(topic: string, snapshot?: EventTableOptions<number, number>['snapshot']): Promise<void> {
+async function add(topic: string, snapshot?: StockOptions['snapshot']): Promise<void> {
   await using table = await client.table(topic, {
     initial: () => 0,
     evolve: (count: number, change: number) => count + change,
-    ...(snapshot && { snapshot }),
+    ...(snapshot && { snapshot: snapshotOf(snapshot) }),
   })
   await table.update('lamp', () => [1])
 }

@@ -142,7 +142,7 @@ t.test("a table's names and keys can be read, and a name can be retired", async 
     await using table = await client.table('seats', {
       initial: () => 0,
       evolve: (count) => count + version,
-      snapshot: { name: 'counts', version, every: 1 },
+      snapshot: { name: 'counts', keepHistory: false, version, minVersion: () => 1, every: 1 },
     })
     await table.update('zoë', () => ['booked'])
   }
