@@ -88,7 +88,7 @@ export class RegistrySerde<T> implements Serde<T> {
     const named = this.#options.subject?.(context)
     const id = this.#ids[context.part].get(named ?? context.topic)
     if (id === undefined) return this.#serializeFirst(writer, value, context, named)
-    const bytes = encode(writer, value)
+    const bytes = encode(writer, value, context)
     return Buffer.isBuffer(bytes) ? writeHeader(bytes, id) : bytes.then((written) => writeHeader(written, id))
   }
 
@@ -96,10 +96,11 @@ export class RegistrySerde<T> implements Serde<T> {
   async #serializeFirst(
     writer: SchemaWriter,
     value: T,
-    { topic, part }: SerdeContext,
+    context: SerdeContext,
     named: string | undefined,
   ): Promise<Buffer> {
-    const bytes = await encode(writer, value)
+    const { topic, part } = context
+    const bytes = await encode(writer, value, context)
     const id = await this.#schemaId(named ?? `${topic}-${part}`, writer.schema).catch(failAsGateway)
     this.#ids[part].set(named ?? topic, id)
     return writeHeader(bytes, id)
@@ -199,9 +200,9 @@ function failAsGateway(cause: unknown): never {
   throw new RegistryFailed(message, 502, errorCode, { cause, retriable, advice })
 }
 
-function encode(writer: SchemaWriter, value: unknown): Buffer | Promise<Buffer> {
+function encode(writer: SchemaWriter, value: unknown, context: SerdeContext): Buffer | Promise<Buffer> {
   try {
-    return writer.write(value)
+    return writer.write(value, context)
   } catch (cause) {
     throw cause instanceof SerdeFailed ? cause : new SerdeFailed(messageOf(cause), { cause })
   }

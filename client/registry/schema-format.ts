@@ -13,7 +13,7 @@ export type Read = (payload: Buffer, context?: SerdeContext) => unknown
 export interface SchemaWriter {
   readonly schema: string
   /** Leaves `headerBytes` free at the start. */
-  write(value: unknown): Buffer | Promise<Buffer>
+  write(value: unknown, context?: SerdeContext): Buffer | Promise<Buffer>
 }
 
 export interface SchemaFormat {

@@ -106,7 +106,7 @@ export class TableModel {
   }
 
   #contextOf(part: 'key' | 'value', headers: readonly RecordHeader[]): SerdeContext {
-    return { topic: this.settings.topic, part, headers }
+    return { topic: this.settings.topic, part, headers, isTable: true }
   }
 
   partitionOf(key: Buffer, count: number): number {
@@ -129,7 +129,7 @@ export class TableModel {
   encode(part: 'key' | 'value', given: unknown): Awaitable<Buffer | null> {
     const { type, topic, fold } = this.settings
     if (fold === null && given === null) return null
-    return andThen(serialize(type, { topic, part }, given), (encoded) => {
+    return andThen(serialize(type, { topic, part, isTable: true }, given), (encoded) => {
       const bytes = toBuffer(encoded, part)
       return bytes && Buffer.from(bytes)
     })

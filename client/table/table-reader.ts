@@ -8,7 +8,15 @@
 import { messageOf } from '../../src/base/errors.ts'
 import * as batch from '../../src/records/batch.ts'
 import type { RecordView } from '../../src/records/records.ts'
-import { asKafkaError, KafkaError, LogTruncated, NoOffset, RegistryFailed, TimedOut } from '../base/errors.ts'
+import {
+  asKafkaError,
+  KafkaError,
+  LogTruncated,
+  NoOffset,
+  RegistryFailed,
+  SerdeOptionMissing,
+  TimedOut,
+} from '../base/errors.ts'
 import { isPromise } from '../base/is-promise.ts'
 import type { Isolation } from '../base/offsets.ts'
 import { TimeSlice } from '../base/time-slice.ts'
@@ -426,7 +434,8 @@ export class TableReader {
 
   async #skipOrFail(staging: StagedBatch, record: RecordView, error: unknown): Promise<void> {
     this.#cluster.scope.throwIfCancelled()
-    // A registry that denies access says nothing about the record.
+    // A missing option, or a registry that denies access, says nothing about the record.
+    if (error instanceof SerdeOptionMissing) throw error
     if (error instanceof RegistryFailed && !isUnknownSchema(error)) throw error
     const { topic, name, skip, fold, isolateKeys = false } = this.#model.settings
     const { partition } = staging.state

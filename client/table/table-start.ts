@@ -1,7 +1,7 @@
 /** Decides from which snapshot or offset a partition starts, and restores that state. */
 import { messageOf } from '../../src/base/errors.ts'
 import { seriesLabel } from '../../src/protocol/snapshot-series.ts'
-import { asKafkaError } from '../base/errors.ts'
+import { asKafkaError, SerdeOptionMissing } from '../base/errors.ts'
 import { isPromise } from '../base/is-promise.ts'
 import { mapConcurrently } from '../base/map-concurrently.ts'
 import { TimeSlice } from '../base/time-slice.ts'
@@ -93,6 +93,7 @@ export class TableStart {
           if (migrates === header.version < this.#series.id.version)
             return await this.#restore(snapshot, header, check)
         } catch (error) {
+          if (error instanceof SerdeOptionMissing) throw error
           if (error instanceof TableFailed || error instanceof OtherEvolve || asKafkaError(error).retriable)
             throw error
           problems.push(`the snapshot at offset ${snapshot.offset} is unusable: ${messageOf(error)}`)
