@@ -47,11 +47,11 @@ const onlyStart: Plugin = {
     ),
 }
 
-/** Only `simulate` uses these parsers, which does not justify a dependency. */
-const inlineParsers: Plugin = {
-  name: 'inline-parsers',
+/** Only `simulate` uses the two parsers, which does not justify a dependency. jest could not load the decoder, an ES module. */
+const inlinePackages: Plugin = {
+  name: 'inline-packages',
   setup: (bundler) =>
-    bundler.onResolve({ filter: /^(acorn|cjs-module-lexer)$/ }, ({ path }) => ({
+    bundler.onResolve({ filter: /^(acorn|cjs-module-lexer|@exodus\/bytes\/.+)$/ }, ({ path }) => ({
       path: fileURLToPath(import.meta.resolve(path)),
     })),
 }
@@ -78,7 +78,7 @@ const [webConsole, entries] = await Promise.all([
     ],
     outdir: 'build/bundle',
     chunkNames: 'chunks/[name]-[hash]',
-    plugins: [inlineParsers, embeddedZstd('as-fallback'), directImports],
+    plugins: [inlinePackages, embeddedZstd('as-fallback'), directImports],
     metafile: true,
     splitting: true,
     format: 'esm',
@@ -88,7 +88,7 @@ const [webConsole, entries] = await Promise.all([
     ...forNode,
     entryPoints: ['build/src/tools/cli/program.js'],
     outfile: 'build/bundle/chunks/start-script.js',
-    plugins: [onlyStart, directImports],
+    plugins: [onlyStart, inlinePackages, directImports],
     format: 'cjs',
     // The command maps its stack traces to the sources, so nobody reads this copy.
     minifyWhitespace: true,

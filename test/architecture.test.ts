@@ -482,7 +482,7 @@ t.test(
   'only a replica truncates its log, and only those who open a log see more than its view',
   async (t) => {
     const outside = sources.filter(({ directory }) => !['src/log', 'src/replica'].includes(directory))
-    const opensLogs = /^src\/(broker\/replicas|tools\/recovery|tools\/backup\/restore)\//
+    const opensLogs = /^src\/(broker\/(replicas|upgrade)|tools\/recovery|tools\/backup\/restore)\//
     const importsWholeLog = /\{[^{}]*\bLog\b[^{}]*\} from '[./]*log\/log\.ts'/
     const wrong = outside.filter(
       ({ path, directory, text, code }) =>

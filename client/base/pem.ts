@@ -7,20 +7,19 @@ const encryptionHeaders = /^\s*(Proc-Type: \S+)\s+(DEK-Info: \S+)/
 
 /**
  * Returns the blocks of a PEM text in the form that OpenSSL reads. Their line breaks may be escaped, indented or
- * replaced by blanks, and the whole text may be in UTF-16 or in base64, as in a Kubernetes secret.
+ * replaced by blanks.
  * @param what names the option. No message quotes the text, which may be a key.
  * @throws InvalidArgument
  */
 export function pemBlocks(what: string, content: string | Uint8Array): string[] {
-  const given = typeof content === 'string' ? content : textOf(content)
-  const text = (given.includes('-----BEGIN ') ? given : textOf(Buffer.from(given, 'base64'))).replace(
-    /\\+[rn]/g,
-    '\n',
-  )
+  const given = typeof content === 'string' ? content : new TextDecoder().decode(content)
+  const text = given.replace(/\\+[rn]/g, '\n')
   const begun = text.split('-----BEGIN ').length - 1
   // OpenSSL ignores text that is not PEM, so a path given by mistake would fail later as an untrusted certificate.
   if (begun === 0)
-    throw new InvalidArgument(`${what} is not in PEM format: pass the content of the file, not its name`)
+    throw new InvalidArgument(
+      `${what} is not in PEM format: pass the content of the file, not its name, and neither base64 nor UTF-16`,
+    )
   const blocks = [...text.matchAll(block)].map(([, label, body = '']) => {
     const [headers = '', ...fields] = encryptionHeaders.exec(body) ?? []
     const lines =
@@ -33,9 +32,4 @@ export function pemBlocks(what: string, content: string | Uint8Array): string[] 
   })
   if (blocks.length < begun) throw new InvalidArgument(`${what} is incomplete: a BEGIN line has no END line`)
   return blocks
-}
-
-/** PEM is ASCII, so in UTF-16 of either byte order it only has additional zeros. */
-function textOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString('latin1').replaceAll('\0', '')
 }

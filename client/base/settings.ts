@@ -44,7 +44,7 @@ export interface ClientOptions {
    * `secureContext`, `crl`, `minVersion`, `maxVersion` and `ciphers`. Each broker's host name is sent in SNI and
    * verified.
    *
-   * Keys and certificates are the content of files, not their names. PEM may be in base64 or UTF-16, and its line
+   * Keys and certificates are the content of files, not their names. In PEM, line
    * breaks may be escaped, indented or replaced by blanks. A certificate may also be DER. A damaged or incomplete block
    * is an InvalidArgument, or only a warning if `ca` has a sound certificate before it.
    */

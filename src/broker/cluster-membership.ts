@@ -33,6 +33,7 @@ import { DegradationMonitor, type Meters } from './degradation/degradation-monit
 import { VitalsSurvey } from './degradation/vitals-survey.ts'
 import type { FeatureLevels } from './features/feature-levels.ts'
 import { Finalization } from './features/finalization.ts'
+import { Raise } from './features/raise.ts'
 import { FencedBrokers } from './health/fenced-brokers.ts'
 import { FullDisks } from './health/full-disks.ts'
 import { HungDisk } from './health/hung-disk.ts'
@@ -55,7 +56,6 @@ import { hasOnlyCopyOfHolds, lostHoldsBatch } from './snapshots/lost-holds.ts'
 import type { DataDirectory } from './storage/data-directory.ts'
 import type { DiskSpace } from './storage/disk-space.ts'
 import type { Voter } from './storage/identity.ts'
-import { Raise } from './upgrade/raise.ts'
 import { UpgradeCheck } from './upgrade/upgrade-check.ts'
 
 export interface ClusterMembershipOptions

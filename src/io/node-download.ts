@@ -1,7 +1,9 @@
 /** Loads a small document over HTTP or HTTPS. */
+
 import { asError, Faulted } from '../base/errors.ts'
 import { timerDelay } from '../base/timer-delay.ts'
 import { type PinnedAddress, raceAddresses } from './address-race.ts'
+import { decodeLossy } from './text-encoding.ts'
 
 export interface DownloadLimits {
   readonly bytesMax: number
@@ -39,7 +41,7 @@ export const nodeDownload: Download = async (url, { bytesMax, timeoutMs, signal 
         })
         response.on('end', () => {
           clearTimeout(timer)
-          resolve(Buffer.concat(chunks).toString())
+          resolve(decodeLossy(Buffer.concat(chunks)))
         })
       })
     const abandon = raceAddresses(open, fail)

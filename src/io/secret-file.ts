@@ -1,6 +1,6 @@
 /** Reads the files that settings name, as editors save them. No error quotes their content. */
 import { messageOf, Refused } from '../base/errors.ts'
-import { decodeText } from './text-encoding.ts'
+import { decodeLossy, decodeText, InvalidText } from './text-encoding.ts'
 import type { Disk } from './world.ts'
 
 /** Enough for a bundle of all public certificate authorities. */
@@ -27,7 +27,6 @@ export function readSecret(disk: Disk, path: string, setting: string): string {
 
 /** Checks that `text` is one typable line. Returns null, or the problem as a phrase that follows the file's name. */
 export function secretProblem(text: string): string | null {
-  if (text.includes('\ufffd')) return 'is not UTF-8 or UTF-16 text: save it as UTF-8'
   const lines = text.split('\n').length
   if (lines > 1) return `has ${lines} lines: it must hold the secret and nothing else`
   const invisible = /(?!\t)[\p{Cc}\p{Cf}]/u.exec(text)?.[0].codePointAt(0)
@@ -38,15 +37,29 @@ export function secretProblem(text: string): string | null {
 
 /** Reads the brokers' shared secret, which may have several lines or be random bytes. @throws as `readTextFile` */
 export function readPeerSecret(disk: Disk, path: string, setting: string): PeerSecret {
-  return { key: Buffer.from(textOf(readFileBytes(disk, path, setting), path, setting)) }
+  return { key: Buffer.from(trimmed(decodeLossy(readFileBytes(disk, path, setting)), path, setting)) }
 }
 
 /**
  * Returns the text with LF line endings, and without blanks around it or at the ends of its lines.
- * @throws Refused INVALID_CONFIG when the file cannot be read or is empty
+ * @throws Refused INVALID_CONFIG when the file cannot be read, is not text or is empty
  */
 export function readTextFile(disk: Disk, path: string, setting: string): string {
-  return textOf(readFileBytes(disk, path, setting), path, setting)
+  return trimmed(decodeFile(disk, path, setting), path, setting)
+}
+
+/** Like `readTextFile`, but accepts any bytes, because the comments between PEM blocks come in all encodings. */
+export function readPemFile(disk: Disk, path: string, setting: string): string {
+  return trimmed(decodeLossy(readFileBytes(disk, path, setting)), path, setting)
+}
+
+/** @throws Refused INVALID_CONFIG when the file cannot be read or is not text */
+export function decodeFile(disk: Disk, path: string, setting: string): string {
+  try {
+    return decodeText(readFileBytes(disk, path, setting))
+  } catch (error) {
+    throw error instanceof InvalidText ? invalid(setting, `${path}: ${error.message}`) : error
+  }
 }
 
 /** @throws Refused INVALID_CONFIG when the file cannot be read */
@@ -73,8 +86,8 @@ export function readFileBytes(disk: Disk, path: string, setting: string): Buffer
   }
 }
 
-function textOf(bytes: Buffer, path: string, setting: string): string {
-  const lines = decodeText(bytes).split(/\r\n?|\n/)
+function trimmed(content: string, path: string, setting: string): string {
+  const lines = content.split(/\r\n?|\n/)
   const text = lines
     .map((line) => line.trimEnd())
     .join('\n')

@@ -1,73 +1,57 @@
+/** Turns the bytes of a text file or request into text, as the WHATWG Encoding Standard does. */
+import { getBOMEncoding, legacyHookDecode, TextDecoder } from '@exodus/bytes/encoding-lite.js'
+
+/** The message is a sentence about "it", so that a caller can put the name of the input in front. */
+export class InvalidText extends Error {
+  override name = 'InvalidText'
+}
+
+const markBytesMax = 3
+
 /**
- * Reads text as editors and shells save it: in UTF-8 with or without a byte-order mark, or in UTF-16 with one, as
- * Notepad and PowerShell write it.
+ * A byte-order mark takes precedence over `charset`, and is removed.
+ * @throws InvalidText; RangeError for an unknown charset
  */
-import { TextDecoder } from 'node:util'
+export function decodeText(bytes: Uint8Array, charset = 'utf-8'): string {
+  const decoder = new TextDecoder(getBOMEncoding(bytes) ?? charset, { fatal: true })
+  const text = decodeWith(decoder, bytes, false)
+  if (text.includes('\0'))
+    throw new InvalidText('it has NUL characters, like UTF-16 without a byte-order mark: save it as UTF-8')
+  return text
+}
 
-const marks = [
-  { bytes: Buffer.from([0xef, 0xbb, 0xbf]), encoding: 'utf-8' },
-  { bytes: Buffer.from([0xff, 0xfe]), encoding: 'utf-16le' },
-  { bytes: Buffer.from([0xfe, 0xff]), encoding: 'utf-16be' },
-] as const
+/** Like `decodeText`, but replaces what is invalid. It is for input that may be binary, or whose comments do not matter. */
+export const decodeLossy = (bytes: Uint8Array): string => legacyHookDecode(bytes)
 
 /**
- * Removes a byte-order mark, and converts UTF-16 to UTF-8. Other bytes are left as they are.
- * @throws TypeError ERR_ENCODING_INVALID_ENCODED_DATA for invalid UTF-16
+ * Removes a byte-order mark from a stream, and converts the UTF-16 that it announces. All other bytes stay as they are,
+ * because they become records.
+ * @throws InvalidText
  */
 export async function* toUtf8(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void, void> {
   let head: Buffer | null = Buffer.alloc(0)
-  let decoder: TextDecoder | null = null
+  let decoder: InstanceType<typeof TextDecoder> | null = null
   for await (const chunk of chunks) {
     let bytes = chunk
     if (head !== null) {
-      head = Buffer.concat([head, chunk])
-      if (isStartOfMark(head)) continue
-      const mark = markOf(head)
-      if (mark !== undefined && mark.encoding !== 'utf-8')
-        decoder = new TextDecoder(mark.encoding, { fatal: true })
-      bytes = head.subarray(mark?.bytes.length ?? 0)
+      bytes = head = Buffer.concat([head, chunk])
+      // No mark begins with an ASCII character, so a short line that is typed or piped does not wait for more.
+      if (head.length < markBytesMax && head.every((byte) => byte >= 0x80)) continue
       head = null
+      const encoding = getBOMEncoding(bytes)
+      if (encoding === 'utf-8') bytes = bytes.subarray(markBytesMax)
+      else if (encoding !== null) decoder = new TextDecoder(encoding, { fatal: true })
     }
-    yield decoder === null ? bytes : Buffer.from(decoder.decode(bytes, { stream: true }))
+    yield decoder === null ? bytes : Buffer.from(decodeWith(decoder, bytes, true))
   }
-  if (head !== null && head.length > 0) yield head
-  if (decoder !== null) yield Buffer.from(decoder.decode())
+  if (head !== null && getBOMEncoding(head) === null) yield head
+  if (decoder !== null) yield Buffer.from(decodeWith(decoder, new Uint8Array(), false))
 }
 
-/** Decodes a whole file. */
-export function decodeText(bytes: Buffer): string {
-  return new TextDecoder(markOf(bytes)?.encoding ?? unmarkedEncoding(bytes)).decode(bytes)
-}
-
-/** Whether `decodeText` replaces nothing. */
-export function isWellEncoded(bytes: Buffer): boolean {
+function decodeWith(decoder: InstanceType<typeof TextDecoder>, bytes: Uint8Array, stream: boolean): string {
   try {
-    new TextDecoder(markOf(bytes)?.encoding ?? unmarkedEncoding(bytes), { fatal: true }).decode(bytes)
-    return true
-  } catch {
-    return false
+    return decoder.decode(bytes, { stream })
+  } catch (cause) {
+    throw new InvalidText(`it is not valid ${decoder.encoding.toUpperCase()}: save it as UTF-8`, { cause })
   }
-}
-
-/** The encoding of text that begins with a byte-order mark or with an ASCII character in UTF-16. */
-export function encodingOf(bytes: Buffer): string | undefined {
-  const encoding = unmarkedEncoding(bytes.subarray(0, 2))
-  return markOf(bytes)?.encoding ?? (bytes.length === 0 || encoding === 'utf-8' ? undefined : encoding)
-}
-
-/** Guesses the encoding of text without a byte-order mark: in UTF-16, every other byte of Latin text is zero. */
-function unmarkedEncoding(bytes: Buffer): string {
-  const isZeroAt = (parity: number) => bytes.every((byte, at) => (byte === 0) === (at % 2 === parity))
-  if (bytes.length % 2 === 1) return 'utf-8'
-  return isZeroAt(1) ? 'utf-16le' : isZeroAt(0) ? 'utf-16be' : 'utf-8'
-}
-
-function markOf(bytes: Buffer) {
-  return marks.find((mark) => bytes.subarray(0, mark.bytes.length).equals(mark.bytes))
-}
-
-function isStartOfMark(bytes: Buffer): boolean {
-  return marks.some(
-    (mark) => bytes.length < mark.bytes.length && mark.bytes.subarray(0, bytes.length).equals(bytes),
-  )
 }

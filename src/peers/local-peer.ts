@@ -16,7 +16,7 @@ export interface LocalLevels {
   readonly level: number
   /** The highest level that this broker supports. */
   readonly maxLevel: number
-  /** False while this broker's data is new, or has yet to be raised to `level` (broker/upgrade/raise.ts). */
+  /** False while this broker's data is new, or has yet to be raised to `level` (broker/features/raise.ts). */
   readonly isRaised: boolean
 }
 

@@ -19,8 +19,6 @@ const savedForms = (text: string): Record<string, Buffer | string> => ({
   'UTF-8 with a byte-order mark': `\ufeff${text}\n`,
   'UTF-16LE': utf16(`\ufeff${text}\r\n`),
   'UTF-16BE': utf16(`\ufeff${text}\r\n`).swap16(),
-  'UTF-16LE without a byte-order mark': utf16(`${text}\r\n`),
-  'UTF-16BE without a byte-order mark': utf16(`${text}\r\n`).swap16(),
 })
 
 t.test('a secret is the same however an editor has saved it', async (t) => {
@@ -35,7 +33,8 @@ t.test('a secret that nobody could send is refused, and the error does not quote
     ['', /is empty/],
     [utf16('\ufeff\r\n'), /is empty/],
     ['# hush\nhush\n', /has 2 lines/],
-    [Buffer.from('hushé', 'latin1'), /not UTF-8 or UTF-16 text/],
+    [Buffer.from('hushé', 'latin1'), /not valid UTF-8/],
+    [utf16('hush'), /UTF-16 without a byte-order mark/],
     ['hush\x1a', /invisible character U\+001A/],
     ['hush\u200b', /invisible character U\+200B/],
     [Buffer.alloc(2_000_000, 'hush'), /larger than/],
@@ -43,7 +42,7 @@ t.test('a secret that nobody could send is refused, and the error does not quote
   for (const [content, detail] of refused) {
     const read = () => readSecret(diskWith(content), '/secret', 'a.file')
     t.throws(read, { code: 'INVALID_CONFIG', detail })
-    t.throws(read, { code: 'INVALID_CONFIG', detail: /^setting 'a\.file': \/secret (?!.*hush)/ })
+    t.throws(read, { code: 'INVALID_CONFIG', detail: /^setting 'a\.file': \/secret:? (?!.*hush)/ })
   }
   t.throws(() => readSecret(diskWith('x'), '/absent', 'a.file'), {
     code: 'INVALID_CONFIG',

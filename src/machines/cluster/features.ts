@@ -45,7 +45,7 @@ export const featureLevels = {
 
 export type Feature = keyof typeof featureLevels
 
-/** The lowest level at which a broker serves. Older data is raised to it at its first start (src/broker/upgrade). */
+/** The lowest level at which a broker serves. Older data is raised to it at its first start (broker/features/raise.ts). */
 export const baseLevel = 9
 
 export const newestLevel = 10

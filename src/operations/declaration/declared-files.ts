@@ -1,6 +1,6 @@
 /** Reads a declaration file, and the files that it names. */
 import { messageOf } from '../../base/errors.ts'
-import { decodeStrictText } from '../../io/strict-text.ts'
+import { decodeText } from '../../io/text-encoding.ts'
 import type { Disk } from '../../io/world.ts'
 import { readWholeFile } from '../../log/files/whole-file.ts'
 import { DeclarationError, type FileLine } from './declaration-error.ts'
@@ -16,7 +16,7 @@ export function readDeclaredFile(disk: Disk, path: string, namedAt: FileLine, mi
     if (stat.isFolder) throw new Error('it is a directory')
     if (stat.size === 0) throw new Error('it is empty, or not a regular file')
     if (stat.size > mibMax * 2 ** 20) throw new Error(`the file is larger than ${mibMax} MiB`)
-    return decodeStrictText(readWholeFile({ disk, files: disk }, path))
+    return decodeText(readWholeFile({ disk, files: disk }, path)).replace(/\r\n?/g, '\n')
   } catch (cause) {
     throw new DeclarationError(namedAt, `${path === namedAt.path ? '' : `${path}: `}${messageOf(cause)}`, {
       cause,

@@ -152,11 +152,6 @@ export function jaasWarnings(settings: Settings, listener: string): string[] {
 
 function serverSection(disk: Disk, path: string, listener: string): readonly LoginModule[] | undefined {
   const text = readTextFile(disk, path, jaasFileSetting)
-  if (text.includes('\ufffd'))
-    throw invalidSetting(
-      jaasFileSetting,
-      `names ${path}, which is not UTF-8 or UTF-16 text: save it as UTF-8`,
-    )
   const sections = parsing(jaasFileSetting, `names ${path}, which is not valid JAAS`, () =>
     parseJaasFile(text),
   )

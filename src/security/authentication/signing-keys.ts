@@ -90,7 +90,7 @@ export class SigningKeys {
 
 function keysOf(text: string): JWTVerifyGetKey {
   try {
-    const keySet = JSON.parse(text.replace(/^\ufeff/, '')) as JSONWebKeySet
+    const keySet = JSON.parse(text) as JSONWebKeySet
     if (keySet.keys.length > 0) return createLocalJWKSet(keySet)
   } catch {
     // Drop the parser's message: it quotes the document, which may be a private key that was named by mistake.

@@ -1,6 +1,6 @@
 /** The content of a keystore or truststore, in any of the formats of Kafka. */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
-import { decodeText } from '../../io/text-encoding.ts'
+import { decodeLossy } from '../../io/text-encoding.ts'
 import { derOf, descend, parseAsn1 } from './asn1.ts'
 import { Jks } from './jks.ts'
 import { decrypt, isPbes2 } from './password-encryption.ts'
@@ -11,7 +11,7 @@ import { type StoreContent, WrongPassword } from './store-content.ts'
 export function parseStore(bytes: Buffer, password: string): StoreContent {
   if (Jks.isFormatOf(bytes)) return new Jks(bytes, password)
   if (Pkcs12.isFormatOf(bytes)) return new Pkcs12(bytes, password)
-  const text = decodeText(bytes)
+  const text = decodeLossy(bytes)
   if (isPem(text)) return parsePem(text)
   if (isBase64Store(text)) throw new Error('it is encoded in base64: decode it, as with base64 -d')
   if (bytes[0] === 0x30 && (bytes[1] ?? 0) > 0x80)

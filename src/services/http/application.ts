@@ -1,10 +1,10 @@
 /** Everything that the HTTP port serves. Loaded with the first request, see http-port.ts. */
 
-import { isUtf8 } from 'node:buffer'
 import type { RequestListener } from 'node:http'
 import swagger from '@fastify/swagger'
 import type { FastifyInstance } from 'fastify'
 import fastify from 'fastify'
+import { messageOf } from '../../base/errors.ts'
 import { decodeText } from '../../io/text-encoding.ts'
 import type { Gateway } from '../gateway/gateway.ts'
 import { HttpAuthentication } from './access/authentication.ts'
@@ -170,13 +170,13 @@ function parseJsonBodies(app: FastifyInstance): void {
   const parse = app.getDefaultJsonParser('error', 'ignore')
   for (const type of mediaTypes) {
     app.addContentTypeParser(type, { parseAs: 'buffer' }, (request, body: Buffer, done) => {
-      // Detect the encoding, because a file that PowerShell has written is UTF-16.
-      const text = decodeText(body)
-      if (!isUtf8(body) && text.includes('\uFFFD'))
-        done(
-          new HttpProblem(400, 'Invalid request', 'the body is not valid UTF-8: convert it to that encoding'),
-        )
-      else if (text === '') done(null)
+      let text: string
+      try {
+        text = decodeText(body)
+      } catch (error) {
+        return done(new HttpProblem(400, 'Invalid request', `the body cannot be read: ${messageOf(error)}`))
+      }
+      if (text === '') done(null)
       else void parse(request, text, done)
     })
   }

@@ -14,7 +14,7 @@ export class ContainerFiles {
     return existsSync(this.#root + path)
   }
 
-  /** @throws the error of node:fs */
+  /** @throws InvalidText; the error of node:fs */
   read(path: string): string {
     return decodeText(readFileSync(this.#root + path))
   }
@@ -23,7 +23,7 @@ export class ContainerFiles {
   isMountPoint(path: string): boolean {
     const table = '/proc/self/mountinfo'
     if (!this.exists(path) || !this.exists(table)) return false
-    return this.read(table)
+    return readFileSync(this.#root + table, 'utf8')
       .split('\n')
       .some((line) => line.split(' ')[4] === path)
   }

@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline'
 import { Writable } from 'node:stream'
 import { messageOf } from '../../base/errors.ts'
 import { secretProblem } from '../../io/secret-file.ts'
-import { toUtf8 } from '../../io/text-encoding.ts'
+import { decodeText } from '../../io/text-encoding.ts'
 import { UsageError } from './errors.ts'
 import { printMessage, printPrompt } from './terminal.ts'
 
@@ -32,14 +32,14 @@ function checked(text: string, source: string): string {
 async function readAll(input: AsyncIterable<Buffer>, source: string): Promise<string> {
   let bytes = Buffer.alloc(0)
   try {
-    for await (const chunk of toUtf8(input)) {
+    for await (const chunk of input) {
       bytes = Buffer.concat([bytes, chunk])
       if (bytes.length > passwordBytesMax) throw new Error(`it has more than ${passwordBytesMax} bytes`)
     }
+    return decodeText(bytes)
   } catch (error) {
     throw new UsageError(`the password cannot be read from ${source}: ${messageOf(error)}`)
   }
-  return bytes.toString()
 }
 
 async function askHidden(first: string, repeat?: string): Promise<string> {

@@ -183,8 +183,7 @@ t.test('certificates and keys as people paste them', async (t) => {
     'a JSON string': (pem) => JSON.stringify(pem.replaceAll('\n', '\r\n')),
     'one line': (pem) => pem.replaceAll('\n', ' '),
     indented: (pem) => pem.replace(/^/gm, '    '),
-    base64: (pem) => Buffer.from(pem).toString('base64'),
-    'UTF-16': (pem) => Buffer.from(`\ufeff${pem}`, 'utf16le'),
+    'a byte-order mark': (pem) => Buffer.from(`\ufeff${pem}`),
   }
   for (const [name, form] of Object.entries(forms)) {
     const tls = { ca: form(bundle), cert: form(cert), key: form(traditional.toString()), passphrase }
@@ -198,6 +197,8 @@ t.test('certificates and keys as people paste them', async (t) => {
     [ca.slice(0, 200), /incomplete/],
     [ca.replace(/\n.{64}/, '') + ca, /number 1 is damaged/],
     [key, /no certificate/],
+    [btoa(ca), /neither base64 nor UTF-16/],
+    [Buffer.from(`\ufeff${ca}`, 'utf16le'), /neither base64 nor UTF-16/],
   ] as const) {
     t.throws(() => createClient(t, broker.bootstrap, { tls: { ca: wrong } }), {
       code: 'INVALID_ARGUMENT',

@@ -5,8 +5,7 @@
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { Faulted, Refused } from '../../../base/errors.ts'
-import { readFileBytes } from '../../../io/secret-file.ts'
-import { decodeText } from '../../../io/text-encoding.ts'
+import { decodeFile } from '../../../io/secret-file.ts'
 import type { Disk } from '../../../io/world.ts'
 
 /** Values by name in lower case. A nested one is named like 's3.endpoint_url'. */
@@ -32,7 +31,7 @@ export function readAwsProfile(disk: Disk, env: NodeJS.ProcessEnv): AwsProfile {
     const given = awsVariable(env, variable)?.replace(/^~(?=[/\\])/, () => home)
     const path = given ?? join(home, '.aws', name)
     const isPresent = given === undefined ? isVisible(disk, path) : disk.stat(path) !== null
-    return { path, sections: parseSections(isPresent ? decodeText(readFileBytes(disk, path, variable)) : '') }
+    return { path, sections: parseSections(isPresent ? decodeFile(disk, path, variable) : '') }
   }
   const config = read('AWS_CONFIG_FILE', 'config')
   const credentials = read('AWS_SHARED_CREDENTIALS_FILE', 'credentials')

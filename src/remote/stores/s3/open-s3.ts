@@ -1,7 +1,7 @@
 /** Finds the address of a bucket in the settings, the AWS variables and the AWS profile, in this order. */
 import { Refused } from '../../../base/errors.ts'
 import { invalidSetting } from '../../../config/values.ts'
-import { readTextFile } from '../../../io/secret-file.ts'
+import { readPemFile } from '../../../io/secret-file.ts'
 import { Workers } from '../../../io/workers.ts'
 import type { Disk, World } from '../../../io/world.ts'
 import { resolveRegionAlias } from './amazon-host.ts'
@@ -83,7 +83,7 @@ export function bucketAddressOf(
       ? atAmazon(bucket, region, isOn)
       : { region, endpoint: endpointOf(endpoint), usesFips: false, usesDualStack: false }),
     isPathStyle: style === 'path' || (style !== 'virtual' && !fitsHost),
-    ca: caFile === undefined ? undefined : readTextFile(disk, caFile, 'AWS_CA_BUNDLE'),
+    ca: caFile === undefined ? undefined : readPemFile(disk, caFile, 'AWS_CA_BUNDLE'),
   }
 }
 

@@ -62,7 +62,7 @@ export class HttpAuthentication {
     if (credential.kind === 'password') return await this.#verifyPassword(credential, endpoints)
     if (credential.kind === 'token') return await this.#verifyToken(credential.token, endpoints)
     return await this.#fail(
-      `the Authorization header is not valid Basic or Bearer: ${this.#advice}`,
+      `the Authorization header is not valid Basic or Bearer in UTF-8: ${this.#advice}`,
       endpoints.address,
     )
   }

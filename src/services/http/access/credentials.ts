@@ -11,13 +11,13 @@ export type HeaderCredential =
 export function parseAuthorization(header: string | undefined): HeaderCredential | null {
   if (header === undefined || header === '') return null
   const [, scheme = '', value = ''] = /^(Basic|Bearer) +(.+)$/i.exec(header) ?? []
-  // Recover the token's bytes, which Node has decoded as Latin-1.
-  if (scheme.toLowerCase() === 'bearer') return { kind: 'token', token: textOf(Buffer.from(value, 'latin1')) }
-  const pair = /^[A-Za-z0-9+/]+={0,2}$/.test(value) ? textOf(Buffer.from(value, 'base64')) : ''
+  const isBearer = scheme.toLowerCase() === 'bearer'
+  // Recover a token's bytes, which Node has decoded as Latin-1.
+  const bytes = Buffer.from(value, isBearer ? 'latin1' : 'base64')
+  if (!isUtf8(bytes)) return { kind: 'malformed' }
+  if (isBearer) return { kind: 'token', token: bytes.toString() }
+  const pair = /^[A-Za-z0-9+/]+={0,2}$/.test(value) ? bytes.toString() : ''
   const colon = pair.indexOf(':')
   if (colon < 0) return { kind: 'malformed' }
   return { kind: 'password', user: pair.slice(0, colon), password: pair.slice(colon + 1) }
 }
-
-/** Decodes credentials as UTF-8, which curl and Java send, or else as Latin-1, which Python's requests sends. */
-const textOf = (bytes: Buffer): string => bytes.toString(isUtf8(bytes) ? 'utf8' : 'latin1')

@@ -19,8 +19,9 @@ const schemaCharactersMax = 1_000_000
  * @throws RegistryError
  */
 export function schemaRequestOf(body: Body, normalize: boolean): SchemaRequest {
-  // Strip the byte order mark with which editors on Windows start a file.
-  const schema = (body.schema ?? '').replace(/^\uFEFF/, '')
+  const schema = body.schema ?? ''
+  if (schema.startsWith('\uFEFF'))
+    throw new RegistryError(42201, 'Invalid schema: it begins with a byte-order mark')
   const references = body.references ?? []
   const version = body.version ?? 0
   const contract = { metadata: parseMetadata(body.metadata), ruleSet: parseRuleSet(body.ruleSet) }

@@ -6,6 +6,7 @@ import { readFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { runInThisContext } from 'node:vm'
 import { messageOf } from '../../../base/errors.ts'
+import { decodeLossy } from '../../../io/text-encoding.ts'
 import {
   importName,
   type ModuleSyntax,
@@ -77,9 +78,9 @@ const isInSandbox = runInThisContext('globalThis') !== globalThis
 export function compileFile(file: string, outside: <T>(work: () => T) => T): Compiled {
   const known = cache.get(file)
   if (known?.source === null) return known.compiled
-  const source = readFileSync(file, 'utf8')
+  const source = decodeLossy(readFileSync(file))
   if (known?.source === source) return known.compiled
-  const compiled = outside(() => compileSource(source.replace(/^\uFEFF/, '').replace(/^#!/, '//'), file))
+  const compiled = outside(() => compileSource(source.replace(/^#!/, '//'), file))
   // A test may rewrite the application's own files between two runs.
   cache.set(file, { source: isInstalled(file) ? null : source, compiled })
   return compiled

@@ -9,6 +9,7 @@ import { isBuiltin } from 'node:module'
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { messageOf } from '../../../base/errors.ts'
+import { decodeLossy } from '../../../io/text-encoding.ts'
 import { nodeError } from './differences.ts'
 import { ancestorsOf, byPath, isFile, isTypeScript } from './paths.ts'
 import { compilerOptionsOf } from './tsconfig.ts'
@@ -203,7 +204,7 @@ function packageIn(directory: string): Package | null {
 }
 
 export function readJson(file: string): unknown {
-  const text = readFileSync(file, 'utf8').replace(/^\uFEFF/, '')
+  const text = decodeLossy(readFileSync(file))
   try {
     return JSON.parse(text)
   } catch (cause) {

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, isAbsolute, join, resolve } from 'node:path'
 import { type ParseError, parse } from 'jsonc-parser'
+import { decodeLossy } from '../../../io/text-encoding.ts'
 import { ancestorsOf, isFile } from './paths.ts'
 
 export interface CompilerOptions {
@@ -31,7 +32,7 @@ export function compilerOptionsOf(source: string): CompilerOptions {
 function read(file: string, extending: readonly string[]): CompilerOptions {
   if (extending.includes(file)) throw new SyntaxError(`${file} extends itself`)
   const errors: ParseError[] = []
-  const text = readFileSync(file, 'utf8').replace(/^\uFEFF/, '')
+  const text = decodeLossy(readFileSync(file))
   const config = parse(text, errors, { allowTrailingComma: true, allowEmptyContent: true }) as
     | { readonly extends?: string | string[]; readonly compilerOptions?: CompilerOptions }
     | undefined

@@ -45,10 +45,7 @@ export function readCommandConfig(path: string): CommandConfig {
 export function readPropertiesText(subject: string, path: string): string {
   try {
     // The path may be a pipe, which keeps the secrets off the disk.
-    const bytes = readFileSync(path)
-    // Fall back to ISO-8859-1, in which Java reads these files, if a setting is not valid UTF-8.
-    const text = decodeText(bytes)
-    return /^[^#!\n]*\ufffd/m.test(text) ? bytes.toString('latin1') : text
+    return decodeText(readFileSync(path))
   } catch (error) {
     throw new UsageError(`${subject}: ${path} cannot be read: ${messageOf(error)}`)
   }

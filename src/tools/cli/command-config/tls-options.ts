@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import type { TlsOptions } from '../../../../client/client.ts'
 import type { TlsProperties, TlsSettingName } from '../../../config/tls-table.ts'
 import { invalidSetting } from '../../../config/values.ts'
-import { readTextFile } from '../../../io/secret-file.ts'
+import { readPemFile } from '../../../io/secret-file.ts'
 import type { Disk } from '../../../io/world.ts'
 import { isSupported, protocolOptions } from '../../../security/tls/protocols.ts'
 import { Stores } from '../../../security/tls/stores.ts'
@@ -45,7 +45,7 @@ export function tlsOptionsOf(properties: ClientProperties, disk: Disk): TlsOptio
     ...(stores.ca !== undefined && { allowPartialTrustChain: true }),
     ...(properties.get('ssl.protocol') === 'TLSv1.2' &&
       protocols.minVersion === 'TLSv1.2' && { maxVersion: 'TLSv1.2' }),
-    ...(crl !== '' && { crl: readTextFile(disk, crl, 'ssl.crl.location') }),
+    ...(crl !== '' && { crl: readPemFile(disk, crl, 'ssl.crl.location') }),
     ...(ecdhCurve !== '' && { ecdhCurve }),
     ...(sigalgs !== '' && { sigalgs }),
     ...verification(properties),
@@ -94,15 +94,15 @@ function inJavaNames(properties: ClientProperties, disk: Disk): TlsProperties {
 
 /** ssl.ca.location may also be a directory, or 'probe' for the system's authorities. */
 function readPem(disk: Disk, path: string, setting: string): string {
-  if (setting !== 'ssl.ca.location') return readTextFile(disk, path, setting)
+  if (setting !== 'ssl.ca.location') return readPemFile(disk, path, setting)
   if (path === 'probe') return ''
   const stat = (file: string) => statSync(file, { throwIfNoEntry: false })
-  if (stat(path)?.isDirectory() !== true) return readTextFile(disk, path, setting)
+  if (stat(path)?.isDirectory() !== true) return readPemFile(disk, path, setting)
   const files = readdirSync(path)
     .filter((name) => /\.(pem|crt|\d+)$/.test(name))
     .map((name) => join(path, name))
     .filter((file) => stat(file)?.isFile())
   if (files.length === 0)
     throw invalidSetting(setting, `names the directory ${path}, which has no certificates`)
-  return files.map((file) => readTextFile(disk, file, setting)).join('\n')
+  return files.map((file) => readPemFile(disk, file, setting)).join('\n')
 }

@@ -11,7 +11,7 @@ import {
 } from '../../../../client/client.ts'
 import { hasDelay, looksLikeDuration } from '../../../../client/internal.ts'
 import { messageOf } from '../../../base/errors.ts'
-import { toUtf8 } from '../../../io/text-encoding.ts'
+import { InvalidText, toUtf8 } from '../../../io/text-encoding.ts'
 import { CommandError, InvalidLine, UsageError } from '../errors.ts'
 import { decodeEscapes } from '../escapes.ts'
 import { count } from '../format.ts'
@@ -260,7 +260,7 @@ async function sendLines(
   } catch (error) {
     // The records before that line are still delivered and reported.
     if (error instanceof InvalidLine) report.invalidLine = error.message
-    else if (isInvalidUtf16(error)) {
+    else if (error instanceof InvalidText) {
       report.lines++
       report.invalidLine = `the input begins as UTF-16, but is not text from about here on: ${binaryAdvice}`
     } else if (!interrupted.aborted) throw input.toCommandError(error)
@@ -268,9 +268,6 @@ async function sendLines(
     bar.stop()
   }
 }
-
-const isInvalidUtf16 = (error: unknown): boolean =>
-  error instanceof Error && 'code' in error && error.code === 'ERR_ENCODING_INVALID_ENCODED_DATA'
 
 function parseKeySeparator(text: string): Buffer {
   const separator = decodeEscapes(text, (sequence) => {

@@ -8,7 +8,7 @@ import {
   type SchemaVersion,
 } from '../../../../client/client.ts'
 import { messageOf } from '../../../base/errors.ts'
-import { decodeStrictText } from '../../../io/strict-text.ts'
+import { decodeText } from '../../../io/text-encoding.ts'
 import { Semaphore } from '../../../io/waiting.ts'
 import { parseMarked, withNumbers } from '../../../services/registry/json-text.ts'
 import { detectSchemaType, schemaTypeNames } from '../../../services/registry/type-detection.ts'
@@ -199,7 +199,8 @@ async function readInput(file: string): Promise<string> {
       if (size > schemaBytesMax) throw new Error('it is larger than 16 MiB')
       chunks.push(chunk)
     }
-    const text = decodeStrictText(Buffer.concat(chunks))
+    // Line ends must not make it a different schema.
+    const text = decodeText(Buffer.concat(chunks)).replace(/\r\n?/g, '\n')
     if (text.trim() === '') throw new Error('it is empty')
     return text
   } catch (error) {

@@ -37,7 +37,7 @@ export class ContextDirectory {
 
   current(): string | null {
     if (this.#path === null || !existsSync(this.#file('current'))) return null
-    return decodeText(accessing(() => readFileSync(this.#file('current')))).trim() || null
+    return accessing(() => decodeText(readFileSync(this.#file('current')))).trim() || null
   }
 
   use(name: string | null): void {

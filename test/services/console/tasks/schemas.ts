@@ -37,7 +37,7 @@ export function schemaTasks(t: Test, context: TaskContext): void {
     await tab.button('Register schema').click()
     await tab.fill({ Subject: subject })
     await check('{"type":"recrod"}', /Invalid schema/i)
-    await check(`\ufeff${customer()}`, 'valid and compatible')
+    await check(customer(), 'valid and compatible')
     await tab.button('Register').click()
     t.match(await tab.field('Schema text').textContent(), '"default": 9007199254740993')
     t.equal(await tab.page.textContent('h1'), subject)

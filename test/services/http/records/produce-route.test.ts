@@ -40,12 +40,20 @@ t.test('a body is decoded by its byte-order mark or charset, or refused', async 
   for (const type of ['application/json', ndjson]) {
     await post(`\ufeff${text}`, type)
     await post(Buffer.from(`\ufeff${text}`, 'utf16le'), type)
-    await post(Buffer.from(text, 'utf16le').swap16(), type)
+    await post(Buffer.from(text, 'utf16le').swap16(), `${type}; charset=UTF-16BE`)
+    await post(Buffer.from('{"value":"caf\xa8\xa6"}', 'latin1'), `${type}; charset=GBK`)
     await post(Buffer.from(text, 'latin1'), `${type}; charset=ISO-8859-1`)
-    t.match(await post(Buffer.from(`\n${text}`, 'latin1'), type), { status: 400, body: { line: 2 } })
+    t.match(await post(Buffer.from(`\n${text}`, 'latin1'), type), {
+      status: 400,
+      body: { detail: /not valid UTF-8/ },
+    })
+    t.match(await post(Buffer.from('{"value":"a"}', 'utf16le'), type), {
+      status: 400,
+      body: { detail: /UTF-16/ },
+    })
     t.match(await post(text, `${type}; charset=klingon`), { status: 415 })
   }
-  t.strictSame(await stored(), Array(8).fill('café'))
+  t.strictSame(await stored(), Array(10).fill('café'))
 })
 
 t.test('a refusal names the line and the field, and stores nothing', async (t) => {

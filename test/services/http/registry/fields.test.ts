@@ -114,9 +114,10 @@ t.test('what GET /schemas returns can be imported as it is', async (t) => {
   t.strictSame(await send('PUT', '/mode/e?force=true', { mode: 'IMPORT' }), { mode: 'IMPORT' })
 })
 
-t.test('a schema from a file with a byte order mark and CRLF is the same one', async (t) => {
-  const saved = `\uFEFF${JSON.stringify(JSON.parse(schema), null, 2).replaceAll('\n', '\r\n')}\r\n`
+t.test('a schema from a file with CRLF is the same one, and a byte-order mark is named', async (t) => {
+  const saved = `${JSON.stringify(JSON.parse(schema), null, 2).replaceAll('\n', '\r\n')}\r\n`
   t.match(await send('POST', '/subjects/a', { schema: saved }), { version: 1 })
+  t.match(await send('POST', '/subjects/a', { schema: `\uFEFF${saved}` }), { message: /byte-order mark/ })
 })
 
 t.test("what Confluent's registry ignores is ignored, and is no part of the schema", async (t) => {

@@ -66,7 +66,7 @@ t.test('line ends and encodings change neither the result nor the line of an err
       /kafka.yaml, line 13: a topic has no key 'partitons'; did you mean 'partitions'/,
     )
   }
-  t.throws(() => read(write(Buffer.from(example, 'latin1'))), /line 17 is not UTF-8/)
+  t.throws(() => read(write(Buffer.from(example, 'latin1'))), /not valid UTF-8/)
 })
 
 t.test('mistakes name their line', async (t) => {

@@ -56,10 +56,12 @@ t.test('lines that Java accepts cause at most a warning', async (t) => {
   t.ok(tlsOf('ssl.endpoint.identification.algorithm').checkServerIdentity)
 })
 
-t.test('a file in ISO-8859-1, the encoding of Java', async (t) => {
+t.test('a file in ISO-8859-1, the encoding of Java, is refused', async (t) => {
   const text = [...plain, `sasl.jaas.config=${plainModule} required username=a password="sésame";`].join('\n')
-  const { options } = readCommandConfig(saved('latin1.properties', Buffer.from(text, 'latin1')))
-  t.match(options.sasl, { password: 'sésame' })
+  t.throws(
+    () => readCommandConfig(saved('latin1.properties', Buffer.from(text, 'latin1'))),
+    /not valid UTF-8/,
+  )
 })
 
 t.test("librdkafka's key and certificate may be one file, and its ciphers are OpenSSL's", async (t) => {

@@ -25,7 +25,6 @@ t.test('a context is the same with any line ends and encoding', async (t) => {
   const variants = [
     ...['\n', '\r\n', '\r'].map((end) => text.replaceAll('\n', end)),
     ...(['utf8', 'utf16le'] as const).map((encoding) => Buffer.from(`\ufeff${text}`, encoding)),
-    Buffer.from(text, 'latin1'),
     text.replaceAll('=', ' = ').trimEnd(),
   ]
   for (const variant of variants) {

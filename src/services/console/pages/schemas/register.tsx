@@ -48,8 +48,7 @@ export function RegisterDialog({ latest, onClose }: { latest: SchemaVersion | nu
   const checking = useAction()
   const change = (part: Partial<Draft>): void => setDraft({ ...draft, ...part })
   const subject = latest?.subject ?? draft.subject.trim()
-  // Text that is pasted from a file may begin with a byte order mark.
-  const schema = draft.schema.replace(/^\ufeff/, '')
+  const { schema } = draft
   const references = draft.references.map((reference) => ({
     ...reference,
     version: Number(reference.version),

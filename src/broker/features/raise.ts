@@ -14,11 +14,11 @@ import type { World } from '../../io/world.ts'
 import { baseLevel } from '../../machines/cluster/features.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import type { ClusterQuorum } from '../controller/cluster-quorum.ts'
-import type { FeatureLevels } from '../features/feature-levels.ts'
-import type { Finalization } from '../features/finalization.ts'
 import type { DataDirectory } from '../storage/data-directory.ts'
 import { DataFolderRefused } from '../storage/identity.ts'
-import { migrateForgotten } from './old-directories.ts'
+import { migrateForgotten } from '../upgrade/old-directories.ts'
+import type { FeatureLevels } from './feature-levels.ts'
+import type { Finalization } from './finalization.ts'
 
 export interface RaiseOptions {
   readonly world: Pick<World, 'clock' | 'disk'>
