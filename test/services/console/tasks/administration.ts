@@ -48,7 +48,7 @@ export function administrationTasks(t: Test, { browser }: Pick<TaskContext, 'bro
     await kafka.alterConfigs({ type: 'topic', name: 'orders' }, { 'cleanup.policy': 'compact' })
     await tab.button('Empty topic').click()
     await tab.sees('Set cleanup.policy to compact,delete first')
-    await tab.button('Cancel').click()
+    await tab.button('Close').click()
     await submit(tab, 'Add partitions', { 'New total': '4' }, 'Add')
     await tab.sees('Topic orders has cleanup.policy=compact')
     t.match(await kafka.describeTopics(['orders']), [{ partitions: { length: 3 } }])
