@@ -11,8 +11,18 @@ import { clusterFor } from '../testkit/embedded/fixture.ts'
 import { release } from './releases.ts'
 
 const { directory, skip } = release('5a5c1411')
-const current = { ...currentClient, ...currentAvro }
-type Library = typeof current
+type Library = Pick<
+  typeof currentClient & typeof currentAvro,
+  'Client' | 'SchemaRegistry' | 'avro' | 'nullable'
+>
+
+/** The client of one release. */
+interface Side {
+  readonly library: Library
+  readonly client: currentClient.Client
+  readonly registry: currentClient.SchemaRegistry
+  blob(this: void, options?: { bytesLengthPrefix?: boolean }): currentClient.Serde<Buffer>
+}
 
 /** Some begin with a byte that could be a length. */
 const samples = ['', '00', '0207', '0a68656c6c6f', 'ff', '61'.repeat(200)].map((hex) =>
@@ -24,7 +34,7 @@ const quiet = () => {}
 async function setUp(t: Test) {
   const cluster = await clusterFor(t, { http: true })
   const load = (name: string) => import(pathToFileURL(join(directory, `build/bundle/client/${name}.js`)).href)
-  const connect = (library: Library) => {
+  const connect = (library: Library): Side => {
     const logger = { debug: quiet, info: quiet, warn: quiet, error: quiet }
     const client = new library.Client({ bootstrap: cluster.bootstrap, logger })
     t.teardown(() => client.close({ timeoutMs: 0 }))
@@ -35,11 +45,9 @@ async function setUp(t: Test) {
   return {
     cluster,
     old: connect({ ...(await load('client')), ...(await load('avro')) }),
-    now: connect(current),
+    now: connect({ ...currentClient, ...currentAvro }),
   }
 }
-
-type Side = Awaited<ReturnType<typeof setUp>>['now']
 
 /** Without the option, not even a table that may skip records opens. */
 const refusal = { code: 'SERDE_FAILED', message: /needs the option bytesLengthPrefix/ }
