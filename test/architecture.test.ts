@@ -188,6 +188,17 @@ t.test('a directory imports only from the layers below it', async (t) => {
   )
 })
 
+t.test(
+  'the command line imports neither the HTTP service nor the test kit, except to run a cluster',
+  async (t) => {
+    const wrong = crossingsWith(
+      ({ directory, target }) =>
+        directory === 'src/tools/cli' && /^src\/(services\/http|testkit)\//.test(target),
+    )
+    t.strictSame(wrong, ['src/tools/cli/commands/run.ts imports src/testkit/embedded/embedded.ts'])
+  },
+)
+
 t.test('src imports only the public entry points of the client, and its internal module', async (t) => {
   const boundary = [
     'client/client.ts',

@@ -1,6 +1,6 @@
 /** The part of `cluster status` that tells the user how to free space on brokers whose disks are full. */
 import { Client, type ClientOptions } from '../../../client/client.ts'
-import { describeFullBrokers, type FullBroker } from '../../services/http/admin/full-brokers.ts'
+import { describeFullBrokers, type FullBroker } from '../../operations/space/full-brokers.ts'
 import type { ClusterFlags } from './contexts/cluster-choice.ts'
 import { byteSize } from './format.ts'
 import { print } from './terminal.ts'

@@ -1,5 +1,5 @@
 /** The part of `cluster status` about the latencies of the brokers, and about those that are slow or degraded. */
-import type { VitalsFields } from '../../services/http/admin/vitals-fields.ts'
+import type { VitalsFields } from '../../operations/vitals-fields.ts'
 import { count } from './format.ts'
 import { print, printTable } from './terminal.ts'
 

@@ -1,7 +1,7 @@
 // @slow starts the command line several times
 import t from 'tap'
 import { Client } from '../../../client/client.ts'
-import { vitalsFieldsOf } from '../../../src/services/http/admin/vitals-fields.ts'
+import { vitalsFieldsOf } from '../../../src/operations/vitals-fields.ts'
 import { startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { slownessProblemsOf } from '../../../src/tools/cli/slow-brokers.ts'
 import { until } from '../../support/until.ts'

@@ -4,6 +4,7 @@ import type { Client, TopicMetadata } from '../../../../client/client.ts'
 import { sumOf } from '../../../base/sum.ts'
 import type { GroupReport } from '../../../broker/status.ts'
 import { partitionLags } from '../../../machines/groups/partition-lags.ts'
+import { vitalsFieldsOf } from '../../../operations/vitals-fields.ts'
 import { onGroup } from '../../../protocol/acl.ts'
 import { callerOf } from '../access/caller.ts'
 import { needsCluster } from '../access/route-access.ts'
@@ -21,7 +22,6 @@ import {
   type TopicOffsets,
 } from './topic-offsets.ts'
 import { topicListing, withCleanupPolicies } from './topics.ts'
-import { vitalsFieldsOf } from './vitals-fields.ts'
 
 /** Adds the routes. Totals use `brokerClient`, which may describe every topic, so they are the same for all callers. */
 export function statsRoutes(

@@ -1,10 +1,10 @@
 /** `lograft topic trim` and `empty`: delete records, and keep the topic with its configs and offsets. */
 import type { TopicMetadata } from '../../../../client/client.ts'
+import { fullBrokersOf, futileTrimWarnings, stillFullWarnings } from '../../../operations/trim/full-disks.ts'
 import { executeTrim, planTrim, type Trim, type TrimPosition } from '../../../operations/trim/trim-topic.ts'
 import { type ConfirmFlags, confirmOnCluster, willAsk } from '../confirm.ts'
 import { print, printJson, printTable, printWarning } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
-import { fullBrokersOf, warnIfStillFull, warnOfFutileTrims } from './topic-trim-space.ts'
 
 interface TrimFlags extends ClientFlags, ConfirmFlags {
   readonly partition?: readonly number[]
@@ -22,7 +22,8 @@ export function runTopicTrim(topic: string, before: TrimPosition, flags: TrimFla
     for (const warning of plan.warnings) printWarning(warning)
     const moved = plan.trims.filter(({ from, to }) => to > from)
     const full = await fullBrokersOf(adviser, moved)
-    for (const nodeId of full) await warnOfFutileTrims(adviser, nodeId, moved)
+    for (const nodeId of full)
+      for await (const warning of futileTrimWarnings(adviser, nodeId, moved)) printWarning(warning)
     if (flags.dryRun === true) return printTrims(plan.trims, flags)
     if (moved.length > 0 && willAsk(flags)) {
       await printTrims(moved, {})
@@ -30,7 +31,7 @@ export function runTopicTrim(topic: string, before: TrimPosition, flags: TrimFla
     }
     await executeTrim(admin, plan)
     await printTrims(plan.trims, flags)
-    if (full.length > 0) await warnIfStillFull(adviser, moved)
+    if (full.length > 0) for await (const warning of stillFullWarnings(adviser, moved)) printWarning(warning)
   })
 }
 

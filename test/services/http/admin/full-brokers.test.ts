@@ -5,15 +5,15 @@
  */
 
 import t from 'tap'
-import { onCluster, onTopic } from '../../../../src/protocol/acl.ts'
-import { describeFullBrokers } from '../../../../src/services/http/admin/full-brokers.ts'
 import {
   adviseOnDisk,
   adviseOnSharedTopic,
   adviseOnSpace,
   type TopicOnDisk,
-} from '../../../../src/services/http/admin/space-advice.ts'
-import { spaceNeedsOf } from '../../../../src/services/http/admin/space-needs.ts'
+} from '../../../../src/operations/space/advice.ts'
+import { describeFullBrokers } from '../../../../src/operations/space/full-brokers.ts'
+import { spaceNeedsOf } from '../../../../src/operations/space/needs.ts'
+import { onCluster, onTopic } from '../../../../src/protocol/acl.ts'
 import { until } from '../../../support/until.ts'
 import { SecuredBrokers } from '../access/secured.ts'
 

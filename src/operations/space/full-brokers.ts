@@ -3,20 +3,18 @@
  * requesting user is allowed to describe.
  */
 
-import type { Admin, Client, LogDir, TopicMetadata } from '../../../../client/client.ts'
-import { hasSnapshotPolicy } from '../../../base/cleanup-policy.ts'
-import { groupBy } from '../../../base/maps.ts'
-import { sumOf } from '../../../base/sum.ts'
-import { table } from '../../../config/table.ts'
-import { nullIfRefused } from '../../../operations/errors.ts'
-import type { TopicConfigs } from '../../../operations/retention/preview.ts'
-import { hasNamedHolders } from '../../../operations/retention/preview.ts'
-import { isSnapshotsTopic, topicOfSnapshots } from '../../../protocol/snapshot-format.ts'
-import { seriesLabel } from '../../../protocol/snapshot-series.ts'
-import { adviseOnDisk, adviseOnSharedTopic, type SpaceAdvice, type TopicOnDisk } from './space-advice.ts'
-import { reportedNeedsOf, spaceNeedsOf } from './space-needs.ts'
-
-export { nullIfRefused }
+import type { Admin, Client, LogDir, TopicMetadata } from '../../../client/client.ts'
+import { hasSnapshotPolicy } from '../../base/cleanup-policy.ts'
+import { groupBy } from '../../base/maps.ts'
+import { sumOf } from '../../base/sum.ts'
+import { table } from '../../config/table.ts'
+import { isSnapshotsTopic, topicOfSnapshots } from '../../protocol/snapshot-format.ts'
+import { seriesLabel } from '../../protocol/snapshot-series.ts'
+import { nullIfRefused } from '../errors.ts'
+import type { TopicConfigs } from '../retention/preview.ts'
+import { hasNamedHolders } from '../retention/preview.ts'
+import { adviseOnDisk, adviseOnSharedTopic, type SpaceAdvice, type TopicOnDisk } from './advice.ts'
+import { reportedNeedsOf, spaceNeedsOf } from './needs.ts'
 
 export interface FullBroker {
   readonly nodeId: number

@@ -1,4 +1,4 @@
-import type { BrokerVitals } from '../../../../client/client.ts'
+import type { BrokerVitals } from '../../client/client.ts'
 
 export type VitalsFields = ReturnType<typeof vitalsFieldsOf>
 

@@ -1,12 +1,7 @@
 /** Says how much a deletion has to free on a broker's full disk, and which deletions can. */
-import type {
-  BrokerStorage,
-  DiskPlan,
-  PartitionRetention,
-  SegmentRetention,
-} from '../../../../client/client.ts'
-import { sumOf } from '../../../base/sum.ts'
-import { keptShares, minimumOf, reserveFor, resumeBytes } from '../../../broker/storage/space-plan.ts'
+import type { BrokerStorage, DiskPlan, PartitionRetention, SegmentRetention } from '../../../client/client.ts'
+import { sumOf } from '../../base/sum.ts'
+import { keptShares, minimumOf, reserveFor, resumeBytes } from '../../broker/storage/space-plan.ts'
 
 export interface DiskContents {
   readonly totalBytes: number

@@ -1,9 +1,9 @@
 /** Decides which command frees the disk space of a topic. `cluster status` and the console show the result. */
-import type { PartitionRetention } from '../../../../client/client.ts'
-import { sumOf } from '../../../base/sum.ts'
-import { listItems } from '../../../config/values.ts'
-import { pinnedGroups, type TopicConfigs, undoMsOf } from '../../../operations/retention/preview.ts'
-import { schemasTopicName } from '../../../protocol/schemas-topic.ts'
+import type { PartitionRetention } from '../../../client/client.ts'
+import { sumOf } from '../../base/sum.ts'
+import { listItems } from '../../config/values.ts'
+import { schemasTopicName } from '../../protocol/schemas-topic.ts'
+import { pinnedGroups, type TopicConfigs, undoMsOf } from '../retention/preview.ts'
 import {
   bytesToFree,
   type DiskContents,
@@ -15,7 +15,7 @@ import {
   sizeLimitFor,
   sizeOfSegments,
   trimFor,
-} from './space-needs.ts'
+} from './needs.ts'
 
 export interface TopicOnDisk {
   readonly name: string

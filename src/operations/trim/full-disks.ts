@@ -1,12 +1,10 @@
-/** Tells the user of `topic trim` and `topic empty` when the deletion does not help a broker whose disk is full. */
-import { setTimeout as sleep } from 'node:timers/promises'
-import type { Admin } from '../../../../client/client.ts'
-import { nullIfRefused } from '../../../operations/errors.ts'
-import type { Trim } from '../../../operations/trim/trim-topic.ts'
-import { inspectDisk } from '../../../services/http/admin/full-brokers.ts'
-import { adviseOnDisk, withheldCopyWarning } from '../../../services/http/admin/space-advice.ts'
-import { copyableOffset } from '../../../services/http/admin/space-needs.ts'
-import { printWarning } from '../terminal.ts'
+/** Tells the user when a trim does not help a broker whose disk is full. */
+import type { Admin } from '../../../client/client.ts'
+import { nullIfRefused } from '../errors.ts'
+import { adviseOnDisk, withheldCopyWarning } from '../space/advice.ts'
+import { inspectDisk } from '../space/full-brokers.ts'
+import { copyableOffset } from '../space/needs.ts'
+import type { Trim } from './trim-topic.ts'
 
 const waitSeconds = 5
 const pollsPerSecond = 4
@@ -22,7 +20,11 @@ export async function fullBrokersOf(admin: Admin, trims: readonly Trim[]): Promi
 }
 
 /** Warns of the trims that end in a segment which the full broker is unlikely to be able to copy. */
-export async function warnOfFutileTrims(admin: Admin, nodeId: number, trims: readonly Trim[]): Promise<void> {
+export async function* futileTrimWarnings(
+  admin: Admin,
+  nodeId: number,
+  trims: readonly Trim[],
+): AsyncGenerator<string> {
   const disk = await inspectDisk(admin, nodeId)
   if (disk === null) return
   const hosted = trims.filter(({ replicas }) => replicas.includes(nodeId))
@@ -33,20 +35,18 @@ export async function warnOfFutileTrims(admin: Admin, nodeId: number, trims: rea
     const offset = copyableOffset(described, to, disk.needs.copyBytesMax)
     needsCopy ||= copyableOffset(described, to, 0) > to
     if (offset > to)
-      printWarning(
-        `the segment of partition ${described.partition} at offset ${to} may free no disk space, because broker ${nodeId} ` +
-          `has too little to copy the records that stay. A trim before about offset ${offset} frees it`,
-      )
+      yield `the segment of partition ${described.partition} at offset ${to} may free no disk space, because broker ${nodeId} ` +
+        `has too little to copy the records that stay. A trim before about offset ${offset} frees it`
   }
   if (needsCopy && disk.needs.isExhausted === true)
-    printWarning(`broker ${nodeId} has no free space at all. ${withheldCopyWarning}`)
+    yield `broker ${nodeId} has no free space at all. ${withheldCopyWarning}`
 }
 
 /** Gives the brokers time to free the space, and warns of those that stay full. */
-export async function warnIfStillFull(admin: Admin, trims: readonly Trim[]): Promise<void> {
+export async function* stillFullWarnings(admin: Admin, trims: readonly Trim[]): AsyncGenerator<string> {
   let full = await fullBrokersOf(admin, trims)
   for (let polls = 0; full.length > 0 && polls < waitSeconds * pollsPerSecond; polls++) {
-    await sleep(1000 / pollsPerSecond)
+    await admin.withCluster(({ scope }) => scope.sleep(1000 / pollsPerSecond), 'describeBalancer')
     full = await fullBrokersOf(admin, trims)
   }
   for (const nodeId of full) {
@@ -54,8 +54,6 @@ export async function warnIfStillFull(admin: Admin, trims: readonly Trim[]): Pro
     const advice =
       (disk && adviseOnDisk(disk.contents)) ??
       'It is still freeing space while it logs log.reclaimed. Afterwards, `lograft cluster status` says what frees enough.'
-    printWarning(
-      `the records are deleted, but after ${waitSeconds} s broker ${nodeId} is still out of disk space. ${advice}`,
-    )
+    yield `the records are deleted, but after ${waitSeconds} s broker ${nodeId} is still out of disk space. ${advice}`
   }
 }
