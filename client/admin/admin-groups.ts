@@ -58,26 +58,12 @@ function offsetsOf(
 export async function groupOffsets(cluster: Cluster, group: DescribedGroup): Promise<GroupOffset[]> {
   if (group?.members === undefined)
     throw new InvalidArgument(`groupOffsets needs the result of describeGroup, not ${describeValue(group)}`)
-  const rows = new Map<string, Pick<GroupOffset, 'topic' | 'partition' | 'committed' | 'member'>>()
-  const lags = new Map<string, number | undefined>()
   // Stable offsets are not awaited: an exactly-once application nearly always has some in an open transaction.
   const offsets = await offsetsOf(cluster, group.groupId, group.type, false)
-  for (const { topic, partition, offset, lag } of offsets) {
-    rows.set(partitionName({ topic, partition }), { topic, partition, committed: offset, member: null })
-    lags.set(partitionName({ topic, partition }), lag)
-  }
-  for (const member of group.members) {
-    for (const partition of member.assignment) {
-      const name = partitionName(partition)
-      const owner = group.type === 'share' ? null : member
-      rows.set(name, { ...(rows.get(name) ?? { ...partition, committed: -1 }), member: owner })
-    }
-  }
-  const present = await partitionsOfTopics(cluster, [...rows.values()])
-  for (const { topic, partition } of present) {
-    const name = partitionName({ topic, partition })
-    if (!rows.has(name)) rows.set(name, { topic, partition, committed: -1, member: null })
-  }
+  const present = await partitionsOfTopics(cluster, [
+    ...offsets,
+    ...group.members.flatMap(({ assignment }) => assignment),
+  ])
   // Skip partitions without a leader, which would delay the others until the timeout.
   const led = present.filter(({ leader }) => leader >= 0)
   const ends = await listOffsets(
@@ -85,11 +71,26 @@ export async function groupOffsets(cluster: Cluster, group: DescribedGroup): Pro
     led.map(({ topic, partition }) => ({ topic, partition, at: 'end' })),
   )
   const endOf = new Map(ends.map((end) => [partitionName(end), end.offset]))
-  return [...rows.values()]
-    .map((row) => {
-      const end = endOf.get(partitionName(row)) ?? -1
-      const lag = row.committed < 0 || end < 0 ? -1 : Math.max(0, end - row.committed)
-      return { ...row, end, lag: lags.get(partitionName(row)) ?? lag }
+  return groupRows(group, offsets, present).map(({ stored, ...row }) => {
+    const [committed, end] = [stored?.offset ?? -1, endOf.get(partitionName(row)) ?? -1]
+    const lag = stored?.lag ?? (committed < 0 || end < 0 ? -1 : Math.max(0, end - committed))
+    return { ...row, committed, end, lag }
+  })
+}
+
+/** Returns a sorted row for each partition that is in `present`, has something stored, or is assigned to a member. */
+export function groupRows<Stored extends TopicPartition>(
+  { type, members }: DescribedGroup,
+  stored: readonly Stored[],
+  present: readonly TopicPartition[],
+) {
+  const assigned = members.flatMap((member) => member.assignment.map((one) => ({ ...one, member })))
+  const owners = new Map(type === 'share' ? [] : assigned.map((one) => [partitionName(one), one.member]))
+  const byName = new Map(stored.map((one) => [partitionName(one), one]))
+  return distinctPartitions<TopicPartition>([...stored, ...assigned, ...present])
+    .map(({ topic, partition }) => {
+      const name = partitionName({ topic, partition })
+      return { topic, partition, stored: byName.get(name), member: owners.get(name) ?? null }
     })
     .sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1))
 }

@@ -6,7 +6,7 @@ import { UnregisterBroker } from '../../src/protocol/apis/unregister-broker.ts'
 import { asKafkaError, expectNoError, missingFromResponse } from '../base/errors.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import { requestFromLeaders } from './leader-requests.ts'
+import { retryFailedPartitions } from './item-results.ts'
 
 export interface QuorumDescription {
   /** The active controller; -1 when unknown. */
@@ -51,7 +51,7 @@ export async function describeQuorums(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
 ): Promise<PartitionQuorum[]> {
-  const rows = await requestFromLeaders(
+  const rows = await retryFailedPartitions(
     cluster,
     'quorums of partitions',
     partitions,

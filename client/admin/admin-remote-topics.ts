@@ -14,7 +14,7 @@ import {
   type HistoryChoice,
   type RemoteHistory,
 } from './history-choice.ts'
-import { requestFromLeaders } from './leader-requests.ts'
+import { retryFailedPartitions } from './item-results.ts'
 import { expiryOf, type RestoreExpiry } from './restore-expiry.ts'
 
 /** What the object store holds of a partition. */
@@ -314,7 +314,7 @@ async function restorePartitions(
 ): Promise<RemotePartition[]> {
   const what = `the restore of topic ${topic}`
   const intact = round.filter(({ damage }) => damage === null).map(({ partition }) => ({ topic, partition }))
-  const rows = await requestFromLeaders(cluster, what, intact, async (leader, items) => {
+  const rows = await retryFailedPartitions(cluster, what, intact, async (leader, items) => {
     const partitions = items.map(({ partition }) => partition)
     const histories = round.flatMap(({ partition, history: id }) =>
       id !== undefined && partitions.includes(partition) ? { partition, id } : [],

@@ -4,7 +4,7 @@ import { checkOptions } from '../base/options.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { plainConfigs, type WithConfigValues } from './admin-configs.ts'
-import { requestFromLeaders } from './leader-requests.ts'
+import { retryFailedPartitions } from './item-results.ts'
 
 export interface SegmentRetention {
   readonly baseOffset: number
@@ -119,7 +119,7 @@ export async function describeRetention(
     name,
     value,
   }))
-  const rows = await requestFromLeaders(
+  const rows = await retryFailedPartitions(
     cluster,
     'retention of partitions',
     partitions,

@@ -25,8 +25,7 @@ import {
   type WithConfigValues,
   warnOfLimits,
 } from './admin-configs.ts'
-import { type ItemResult, itemResult, retryFailedItems } from './item-results.ts'
-import { requestFromLeaders } from './leader-requests.ts'
+import { type ItemResult, itemResult, retryFailedItems, retryFailedPartitions } from './item-results.ts'
 
 export interface NewTopic {
   readonly name: string
@@ -339,7 +338,7 @@ export async function deleteRecords(
   // Of several bounds for a partition the largest includes the others.
   const bound = ({ before }: RecordsToDelete): number => (before === 'end' ? Infinity : before)
   const largest = distinctPartitions([...wanted].sort((a, b) => bound(a) - bound(b)))
-  const rows = await requestFromLeaders(cluster, 'deletion of records', largest, (leader, items) =>
+  const rows = await retryFailedPartitions(cluster, 'deletion of records', largest, (leader, items) =>
     deleteFromLeader(cluster, leader, items),
   )
   return wanted.flatMap(({ topic, partition }) => {

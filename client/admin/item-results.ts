@@ -7,7 +7,7 @@ import {
   asKafkaError,
   ConnectionLost,
   InvalidArgument,
-  type KafkaError,
+  KafkaError,
   missingFromResponse,
   refused,
   throwErrors,
@@ -15,6 +15,7 @@ import {
 import { checkList } from '../base/options.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
+import { sendToLeaders, withRoutes } from '../partitions/leader-queue.ts'
 
 export interface ItemResult<Item> {
   readonly item: Item
@@ -100,12 +101,40 @@ export async function retryFailedItems<Item>(
   throwErrors(failures)
 }
 
-/** Converts an item's row of the response; undefined when the response lacks it. */
-export function itemResult<Item>(
-  item: Item,
-  row: { errorCode: number; errorMessage?: string | null } | undefined,
+/**
+ * Like `retryFailedItems`, for a request that only the leader of a partition serves.
+ * @param request resolves to the response's row for each of `items`, in their order
+ * @returns the rows by partition name
+ */
+export async function retryFailedPartitions<Item extends TopicPartition, Row extends ResultRow>(
+  cluster: Cluster,
   what: string,
-): ItemResult<Item> {
+  partitions: readonly Item[],
+  request: (leader: number, items: readonly Item[]) => Promise<readonly (Row | undefined)[]>,
+): Promise<Map<string, Row>> {
+  const found = new Map<string, Row>()
+  await retryFailedItems(cluster, what, partitions, async (left) => {
+    const queries = await withRoutes(cluster, left)
+    const results = await sendToLeaders(cluster.scope, queries, async (leader, items) => {
+      const rows = await request(leader, items)
+      return items.map((item, i) => {
+        const row = rows[i]
+        if (row?.errorCode === 0) found.set(partitionName(item), row)
+        return itemResult(item, row, `partition ${partitionName(item)}`)
+      })
+    })
+    return results.map((result) => {
+      if (result instanceof KafkaError) throw result
+      return result
+    })
+  })
+  return found
+}
+
+type ResultRow = { readonly errorCode: number; readonly errorMessage?: string | null }
+
+/** Converts an item's row of the response; undefined when the response lacks it. */
+export function itemResult<Item>(item: Item, row: ResultRow | undefined, what: string): ItemResult<Item> {
   if (row === undefined) return { item, error: missingFromResponse(what) }
   return { item, error: row.errorCode === 0 ? null : refused(row.errorCode, what, row.errorMessage) }
 }

@@ -2,7 +2,7 @@
 import type { Static } from '@sinclair/typebox'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { type GroupDescription, KafkaError, type TopicPartition } from '../../../../client/client.ts'
-import { configOfEach } from '../../../../client/internal.ts'
+import { configOfEach, groupRows, partitionsOf } from '../../../../client/internal.ts'
 import { Refused } from '../../../base/errors.ts'
 import { groupBy } from '../../../base/maps.ts'
 import type { ClusterReports, GroupPosition, GroupReport, ListedJob } from '../../../broker/status.ts'
@@ -266,28 +266,18 @@ async function positionsOf(
 
 /** Returns the group's progress in every partition of the topics in which it has a position or an assignment. */
 async function progressOf(group: GroupDescription, request: FastifyRequest, reports: ClusterReports) {
-  const rows = new Map<string, TopicPartition & { position: GroupPosition; memberId: string | null }>()
-  const rowOf = (topic: string, partition: number) => {
-    const key = `${topic} ${partition}`
-    const row = rows.get(key) ?? { topic, partition, position: committedAt(partition, -1), memberId: null }
-    rows.set(key, row)
-    return row
-  }
-  for (const { topic, position } of await positionsOf(group, request, reports))
-    rowOf(topic, position.index).position = position
-  for (const { memberId, assignment } of group.members) {
-    for (const { topic, partition } of assignment)
-      rowOf(topic, partition).memberId = group.type === 'share' ? null : memberId
-  }
-  const topics = await topicOffsetsOf([...rows.values()], request, reports)
-  for (const [topic, { partitions }] of topics) for (const index of partitions.keys()) rowOf(topic, index)
-  return [...rows.values()]
-    .sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1))
-    .map(({ topic, position, memberId }) => ({
-      topic,
-      memberId,
-      ...progressAt(group.type, position, topics.get(topic)),
-    }))
+  const positions = (await positionsOf(group, request, reports)).map((one) => ({
+    ...one,
+    partition: one.position.index,
+  }))
+  const assigned = group.members.flatMap(({ assignment }) => assignment)
+  const topics = await topicOffsetsOf([...positions, ...assigned], request, reports)
+  const present = partitionsOf([...topics.values()].map(({ metadata }) => metadata))
+  return groupRows(group, positions, present).map(({ topic, partition, stored, member }) => ({
+    topic,
+    memberId: member?.memberId ?? null,
+    ...progressAt(group.type, stored?.position ?? committedAt(partition, -1), topics.get(topic)),
+  }))
 }
 
 /** A refusal of the coordinator is temporary. */
