@@ -4,9 +4,9 @@ import { randomBytes } from 'node:crypto'
 import t from 'tap'
 import { type Client, RejectRecord } from '../../../client/client.ts'
 import { planDismissal } from '../../../src/operations/dead-letters/dismissal.ts'
+import { command } from '../../operations/dead-letters/command.ts'
 import { contentsOf } from '../../support/dead-letters.ts'
 import { clientFor, clusterFor } from '../../testkit/embedded/fixture.ts'
-import { command } from '../../tools/cli/dead-letters/command.ts'
 import { Queue, target } from './queue.ts'
 
 const reject = () => Promise.reject(new RejectRecord('no'))

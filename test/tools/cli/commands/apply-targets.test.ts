@@ -3,11 +3,11 @@
 /** `lograft apply` and `topic export` against Apache Kafka and the previous release. */
 import t, { type Test } from 'tap'
 import { createClient } from '../../../client/create-client.ts'
+import { fileWriter, topicsFile } from '../../../operations/declaration/fixture.ts'
 import { kafkaJars } from '../../../support/java.ts'
 import { startApacheKafka } from '../../../support/kafka.ts'
 import { builds, ReleaseCluster } from '../../../upgrade/release-cluster.ts'
 import { previousRelease } from '../../../upgrade/releases.ts'
-import { fileWriter, topicsFile } from '../apply/fixture.ts'
 import { lograft } from '../executable.ts'
 
 /** Checks what holds for every cluster, and returns a function that applies topics to it. */

@@ -1,9 +1,9 @@
 // @slow starts the executable
 // @release
 import t from 'tap'
+import { fileWriter, topicsFile } from '../../../operations/declaration/fixture.ts'
 import { until } from '../../../support/until.ts'
 import { clientFor, clusterFor, valuesOf } from '../../../testkit/embedded/fixture.ts'
-import { fileWriter, topicsFile } from '../apply/fixture.ts'
 import { jsonLines, lograft, outcomeOf, start } from '../executable.ts'
 import { lograftLine, noTerminal, PseudoTerminal } from '../pseudo-terminal.ts'
 

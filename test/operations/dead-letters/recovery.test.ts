@@ -1,18 +1,11 @@
 // @slow
 /** Which dead letters are pending, and which have their original, after a restore or a loss. */
 import t from 'tap'
-import type { Client } from '../../../../client/client.ts'
-import {
-  consent,
-  headersOnly,
-  Queue,
-  reject,
-  target,
-  topicConfig,
-} from '../../../broker/dead-letters/queue.ts'
-import { failureHeaders } from '../../../support/dead-letters.ts'
-import { SimulatedCluster } from '../../../support/simulated-cluster.ts'
-import { Site } from '../../backup/site.ts'
+import type { Client } from '../../../client/client.ts'
+import { consent, headersOnly, Queue, reject, target, topicConfig } from '../../broker/dead-letters/queue.ts'
+import { failureHeaders } from '../../support/dead-letters.ts'
+import { SimulatedCluster } from '../../support/simulated-cluster.ts'
+import { Site } from '../../tools/backup/site.ts'
 import { command } from './command.ts'
 
 async function createGroup(client: Client): Promise<void> {

@@ -1,6 +1,6 @@
 import t from 'tap'
-import type { DeclaredTopic } from '../../../../src/operations/declaration/declaration.ts'
-import { differenceOf } from '../../../../src/operations/declaration/topic-difference.ts'
+import type { DeclaredTopic } from '../../../src/operations/declaration/declaration.ts'
+import { differenceOf } from '../../../src/operations/declaration/topic-difference.ts'
 
 type Configs = Record<string, string>
 

@@ -1,8 +1,8 @@
 import t from 'tap'
-import { nodeWorld } from '../../../../src/io/node-world.ts'
-import { readDeclaration } from '../../../../src/operations/declaration/declaration.ts'
-import { declarationText } from '../../../../src/operations/declaration/declaration-text.ts'
-import { fileWriter } from '../../../tools/cli/apply/fixture.ts'
+import { nodeWorld } from '../../../src/io/node-world.ts'
+import { readDeclaration } from '../../../src/operations/declaration/declaration.ts'
+import { declarationText } from '../../../src/operations/declaration/declaration-text.ts'
+import { fileWriter } from './fixture.ts'
 
 t.test('names and values that YAML could take for something else are read back as they were', async (t) => {
   const words = [

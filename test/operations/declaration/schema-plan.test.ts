@@ -1,9 +1,9 @@
 // @slow starts a cluster
 // @release
 import t from 'tap'
-import { SchemaRegistry } from '../../../../client/client.ts'
-import { planLines } from '../../../../src/tools/cli/plan-output.ts'
-import { clientFor, clusterFor } from '../../../testkit/embedded/fixture.ts'
+import { SchemaRegistry } from '../../../client/client.ts'
+import { planLines } from '../../../src/tools/cli/plan-output.ts'
+import { clientFor, clusterFor } from '../../testkit/embedded/fixture.ts'
 import { applierFor, mistakesOf, topicsFile } from './fixture.ts'
 
 const cluster = await clusterFor(t, { http: true })

@@ -2,16 +2,16 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
-import { type Client, SchemaRegistry } from '../../../../client/client.ts'
-import { nodeWorld } from '../../../../src/io/node-world.ts'
-import { readDeclaration } from '../../../../src/operations/declaration/declaration.ts'
-import { changeCount, executePlan } from '../../../../src/operations/declaration/execute-plan.ts'
+import { type Client, SchemaRegistry } from '../../../client/client.ts'
+import { nodeWorld } from '../../../src/io/node-world.ts'
+import { readDeclaration } from '../../../src/operations/declaration/declaration.ts'
+import { changeCount, executePlan } from '../../../src/operations/declaration/execute-plan.ts'
 import {
   type ApplyPlan,
   type PlanOptions,
   planDeclaration,
-} from '../../../../src/operations/declaration/plan.ts'
-import { newDirectory } from '../../../support/directory.ts'
+} from '../../../src/operations/declaration/plan.ts'
+import { newDirectory } from '../../support/directory.ts'
 
 /** Returns a function that writes kafka.yaml and returns its path. */
 export function fileWriter(t: Test): (text: string | Buffer) => string {

@@ -1,6 +1,6 @@
 /** Runs `dead-letter replay` without a process. */
-import type { Client } from '../../../../client/client.ts'
-import { planReplay, type ReplayOptions, replay } from '../../../../src/operations/dead-letters/replay.ts'
+import type { Client } from '../../../client/client.ts'
+import { planReplay, type ReplayOptions, replay } from '../../../src/operations/dead-letters/replay.ts'
 
 /** Returns 'replayed' or the reason for each record. */
 export async function command(client: Client, flags: ReplayOptions, topic = 'failed'): Promise<string[]> {

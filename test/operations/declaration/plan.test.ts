@@ -1,7 +1,7 @@
 // @slow starts a cluster
 import t from 'tap'
-import { planLines } from '../../../../src/tools/cli/plan-output.ts'
-import { clientFor, clusterFor, valuesOf } from '../../../testkit/embedded/fixture.ts'
+import { planLines } from '../../../src/tools/cli/plan-output.ts'
+import { clientFor, clusterFor, valuesOf } from '../../testkit/embedded/fixture.ts'
 import { applierFor, fileWriter, mistakesOf, topicsFile } from './fixture.ts'
 
 const cluster = await clusterFor(t, { settings: { 'lograft.partitions.max': 200 } })

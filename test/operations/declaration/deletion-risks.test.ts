@@ -1,6 +1,6 @@
 // @slow starts a cluster
 import t from 'tap'
-import { clientFor, clusterFor } from '../../../testkit/embedded/fixture.ts'
+import { clientFor, clusterFor } from '../../testkit/embedded/fixture.ts'
 import { applierFor, topicsFile } from './fixture.ts'
 
 const cluster = await clusterFor(t, {

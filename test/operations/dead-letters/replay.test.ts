@@ -1,15 +1,15 @@
 // @slow
 /** The command and the HTTP route read originals in different ways, so both get the same cases. */
 import t, { type Test } from 'tap'
-import { Client, RejectRecord } from '../../../../client/client.ts'
-import { addMarks, readMarks } from '../../../../client/handlers/dead-letter-marks.ts'
-import { planReplay, replay } from '../../../../src/operations/dead-letters/replay.ts'
-import { onGroup, onTopic } from '../../../../src/protocol/acl.ts'
-import { deliverAtHeader } from '../../../../src/records/deliver-at.ts'
-import { untilEvicted } from '../../../remote/until-evicted.ts'
-import { passwordOf, SecuredBrokers } from '../../../services/http/access/secured.ts'
-import { binaryContent, contentsOf, failureHeaders, sendAborted } from '../../../support/dead-letters.ts'
-import { clientFor, clusterFor } from '../../../testkit/embedded/fixture.ts'
+import { Client, RejectRecord } from '../../../client/client.ts'
+import { addMarks, readMarks } from '../../../client/handlers/dead-letter-marks.ts'
+import { planReplay, replay } from '../../../src/operations/dead-letters/replay.ts'
+import { onGroup, onTopic } from '../../../src/protocol/acl.ts'
+import { deliverAtHeader } from '../../../src/records/deliver-at.ts'
+import { untilEvicted } from '../../remote/until-evicted.ts'
+import { passwordOf, SecuredBrokers } from '../../services/http/access/secured.ts'
+import { binaryContent, contentsOf, failureHeaders, sendAborted } from '../../support/dead-letters.ts'
+import { clientFor, clusterFor } from '../../testkit/embedded/fixture.ts'
 import { command } from './command.ts'
 
 const letter = (offset: number, more = {}) => ({
