@@ -118,7 +118,8 @@ export class TableModel {
   }
 
   /** Whether a key without records is known to belong in a partition. An asynchronous serde cannot tell in time. */
-  belongsIn(key: unknown, partition: number, count: number): boolean {
+  belongsIn(key: unknown, stored: Buffer | undefined, partition: number, count: number): boolean {
+    if (stored !== undefined) return this.partitionOf(stored, count) === partition
     const encoded = this.encodeKey(key)
     if (!isPromise(encoded)) return this.partitionOf(encoded.bytes, count) === partition
     encoded.catch(() => {})

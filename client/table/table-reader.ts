@@ -6,6 +6,7 @@
  * old state stays visible until the new one is live, so that reads do not go back in time.
  */
 import { messageOf } from '../../src/base/errors.ts'
+import { BoundedMap } from '../../src/base/maps.ts'
 import * as batch from '../../src/records/batch.ts'
 import type { RecordView } from '../../src/records/records.ts'
 import {
@@ -44,6 +45,7 @@ import { deletionDueMs, eventDueMs } from './unsaved.ts'
 const loadMsMin = 10_000
 /** The time between fetches while updates return the records. The writes of others may become visible this much later. */
 const pacedFetchMs = 20
+const deletedKeysMax = 10_000
 
 /** The effects of a batch, before they become visible. */
 interface StagedBatch {
@@ -66,6 +68,12 @@ export class TableReader {
   routingHazard: TableFailed | null = null
   /** The partition of each tombstone under such a rule. It is null after the first load, whose order is arbitrary. */
   #deletedIn: Map<string, number> | null = new Map()
+  /** The bytes of the last deleted keys with a serde, as Latin-1, by id. */
+  readonly #deletedKeys = new BoundedMap<string, string>(deletedKeysMax)
+  /** Whether a load has met a key in two partitions, of which one may still delete it. */
+  #hasOverlap = false
+  /** The ids of the keys that have remained in two partitions after a load. */
+  readonly #splitIds = new Set<string>()
   /** Counts restored keys and applied batches. */
   #progress = 0
   /** An invalid partition has no feed. A loading one has a feed whose state is not visible yet. */
@@ -122,6 +130,15 @@ export class TableReader {
       if (entry !== undefined) return entry
     }
     return undefined
+  }
+
+  /**
+   * The bytes that a key with a serde has in the topic. It keeps them, and so its partition, when its encoding changes.
+   * That also holds for a deleted key, because an instance that has yet to read the deletion still writes there.
+   */
+  storedBytesOf(id: string): Buffer | undefined {
+    const stored = this.#model.hasStringKeys ? undefined : (this.find(id)?.key ?? this.#deletedKeys.get(id))
+    return stored === undefined ? undefined : Buffer.from(stored, 'latin1')
   }
 
   doubtOf(id: string): KeyDoubt | undefined {
@@ -262,7 +279,7 @@ export class TableReader {
       if (this.#feeds.size < this.states.length) await this.#outlastOutages(() => this.#load())
       for (const feed of this.#feeds.values()) {
         if (feed.hasData || feed.delivered > feed.state.offset) await this.#read(feed)
-        if (this.#isReady(feed)) this.#publish(feed)
+        if (this.#isReady(feed) && !this.#rereadSplitKeys(feed)) this.#publish(feed)
       }
       for (const check of this.#waiters) check()
       await this.#cluster.scope.race(woken)
@@ -426,6 +443,8 @@ export class TableReader {
         const entry =
           before === undefined || text === undefined ? entryOf(key, text) : { key: before.key, text }
         entries.set(key.id, entry && slot?.found ? { ...entry, guard: slot.found } : entry)
+        if (text === undefined && !model.hasStringKeys)
+          this.#deletedKeys.set(key.id, before?.key ?? key.bytes.toString('latin1'))
         // A latest value does not depend on the key's earlier records.
         if (doubt !== undefined) doubts.set(key.id, undefined)
       })
@@ -517,7 +536,11 @@ export class TableReader {
       [...this.#feeds.values()].find(({ state }) => state.entries.has(id))?.partition ??
       this.#deletedIn?.get(id) ??
       partition
-    if (holder !== partition)
+    const isLoading = this.liveState(holder) === undefined || this.liveState(partition) === undefined
+    const mayHaveMoved =
+      isLoading && expected === partition && this.routingHazard === null && !this.#splitIds.has(id)
+    if (holder !== partition && mayHaveMoved) this.#hasOverlap = true
+    else if (holder !== partition)
       throw new TableFailed(
         topic,
         `a key has records in partitions ${holder} and ${partition}, which have no order`,
@@ -537,6 +560,23 @@ export class TableReader {
     // The first load starts over, because it has not noted its tombstones so far.
     this.#feeds.clear()
     this.#wake()
+  }
+
+  /**
+   * A key may have been deleted in one partition, and created again with other bytes in another. A load reads these
+   * records in any order, so only its result tells. If a key is still in both, they are read again, and it then fails.
+   */
+  #rereadSplitKeys({ partition, state }: Feed): boolean {
+    if (!this.#hasOverlap) return false
+    const holders = this.#topic.partitions.filter((other) => {
+      const ids = [...(this.liveState(other)?.entries.keys() ?? [])].filter((id) => state.entries.has(id))
+      for (const id of ids) this.#splitIds.add(id)
+      return ids.length > 0
+    })
+    if (holders.length === 0) return false
+    for (const one of [partition, ...holders])
+      this.invalidate(one, 'one of its keys is also in another partition')
+    return true
   }
 
   #checkSize(bytes: number): void {

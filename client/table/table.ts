@@ -259,13 +259,14 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
   }
 
   #draftOf(key: K, id: string, stored: StateText, drafts: Drafts): StateText {
-    const { states } = this.#parts.reader
+    const { reader } = this.#parts
+    const { states } = reader
     const { partition, readIds } = drafts
     const isOwn =
       states.length === 1 ||
       readIds.has(id) ||
       (stored === undefined
-        ? this.model.belongsIn(key, partition, states.length)
+        ? this.model.belongsIn(key, reader.storedBytesOf(id), partition, states.length)
         : states[partition]?.entries.has(id) === true)
     if (!isOwn) this.#refuseRead(drafts, 'it has read a key of another partition')
     return drafts.read(id, stored)
@@ -309,9 +310,7 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
 
   #route(call: PendingWrite, key: EncodedKey): void {
     try {
-      // An existing key keeps its bytes, and so its partition, when its schema changes.
-      const known = this.model.hasStringKeys ? undefined : this.#parts.reader.find(key.id)
-      const bytes = known === undefined ? key.bytes : Buffer.from(known.key, 'latin1')
+      const bytes = this.#parts.reader.storedBytesOf(key.id) ?? key.bytes
       void this.#parts.reader.encodings?.check(key.bytes, bytes)
       this.#writers[this.model.partitionOf(bytes, this.#writers.length)]?.add(call, { id: key.id, bytes })
     } catch (error) {

@@ -125,3 +125,63 @@ test(
   },
   http,
 )
+
+for (const [from, to] of [
+  [0, 1],
+  [1, 0],
+] as const)
+  for (const isDeleted of [true, false])
+    test(`a load ${isDeleted ? 'accepts' : 'fails'} a key in partition ${to} that ${from} has ${isDeleted ? 'deleted' : 'too'}`, async (t, {
+      client,
+    }) => {
+      const openValues = () =>
+        client
+          .typed({ [topic]: { key: json(), value: json() } })
+          .table(topic, { partitions: 2, partitionOf: (key) => key.length - 1 })
+      await (await openValues()).close()
+      const record = (partition: number, value: string | null) => ({
+        topic,
+        partition,
+        key: `${' '.repeat(partition)}1`,
+        value,
+      })
+      // The deletion is in a later batch, so that the key is visible in its partition for a while.
+      for (const one of [record(from, '1'), ...(isDeleted ? [record(from, null)] : []), record(to, '2')])
+        await client.producer().send(one)
+      if (isDeleted) t.strictSame([...(await openValues())], [[1, 2]])
+      else await t.rejects(openValues(), { code: 'TABLE_FAILED', message: /has records in partitions/ })
+    })
+
+test('a deleted key keeps its bytes when it is created again', async (t, { client, cluster }) => {
+  const table = await client
+    .typed({ [topic]: { key: json(), value: json() } })
+    .table(topic, { partitions: 4 })
+  await table.put({ b: 1, a: 1 }, 1)
+  await table.delete({ a: 1, b: 1 })
+  await table.put({ a: 1, b: 1 }, 2)
+  const keys = (await cluster.records(topic)).map(({ key }) => `${key}`)
+  t.strictSame(keys, Array(3).fill('{"b":1,"a":1}'))
+})
+
+for (const saved of [0, 1])
+  test(`a key in the snapshot of partition ${saved} and in the log of another fails alone`, async (t, {
+    client,
+  }) => {
+    const openCounts = () =>
+      client.typed({ [topic]: { key: json(), value: json() } }).table(topic, {
+        initial: () => 0,
+        evolve: (count) => count + 1,
+        snapshot: { name: 'counts', keepHistory: true, every: 1 },
+        isolateKeys: true,
+        partitions: 2,
+        partitionOf: (key) => key.length - 1,
+      })
+    const send = (partition: number) =>
+      client.producer().send({ topic, partition, key: `${' '.repeat(partition)}1`, value: '1' })
+    const before = await openCounts()
+    await send(saved)
+    await before.refresh()
+    await before.close()
+    await send(1 - saved)
+    t.match((await openCounts()).failedKeys, [[1, { code: 'KEY_FAILED' }]])
+  })
