@@ -40,7 +40,7 @@ export class Connections {
     this.#env = env
     this.#silenceMsMax = silenceMsMax
     const options = { ...pooling, ...(ca && { ca }) }
-    this.agent = new ConnectingAgent(options, (url, tlsOptions) => this.#connectTls(url, tlsOptions))
+    this.agent = new ConnectingAgent(options, (url, tlsOptions) => this.connectTls(url, tlsOptions))
     this.#tlsAgent = new https.Agent(options)
   }
 
@@ -55,7 +55,7 @@ export class Connections {
   }
 
   /** Resolves after the handshake. TLS runs inside the tunnel, so a proxy sees neither requests nor credentials. */
-  async #connectTls(url: URL, options: tls.ConnectionOptions): Promise<Duplex> {
+  async connectTls(url: URL, options: tls.ConnectionOptions): Promise<Duplex> {
     const proxy = proxyFor(url, this.#env)
     const tunnel = proxy && { socket: await this.#openTunnel(proxy, `${url.hostname}:${url.port || 443}`) }
     return await new Promise((resolve, reject) => {
