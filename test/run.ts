@@ -13,6 +13,7 @@ import { batchesOf, type Unit, unitsOf } from './runner/units.ts'
 
 interface Options {
   readonly tier?: readonly Tier[]
+  readonly tools?: 'with' | 'without'
   readonly resume?: true
   readonly status?: true
   readonly minutes?: number
@@ -39,6 +40,12 @@ function tierList(text: string): Tier[] {
 const command: Command = new Command('node build/test/run.js')
   .addArgument(new Argument('[paths...]', 'test files and directories, such as test/log (default: all)'))
   .option('--tier <tiers>', `run only these tiers, separated by commas: ${tiers.join(', ')}`, tierList)
+  .addOption(
+    new Option(
+      '--tools <which>',
+      'run only the files that need an installed tool, or only the others',
+    ).choices(['with', 'without']),
+  )
   .option('--resume', 'store each result, and leave out what has passed on these sources')
   .option('--status', 'run nothing, and tell what has passed, failed and not run on these sources')
   .addOption(
@@ -59,7 +66,9 @@ const print = (line: string) => void process.stdout.write(`${line}\n`)
 
 function selectedUnits(): Unit[] {
   try {
-    const units = findTests(command.args.length > 0 ? command.args : ['test'], options.tier).flatMap(unitsOf)
+    const units = findTests(command.args.length > 0 ? command.args : ['test'], options.tier)
+      .filter(({ needsTool }) => options.tools === undefined || needsTool === (options.tools === 'with'))
+      .flatMap(unitsOf)
     if (units.length === 0) throw new Error('these paths have no tests in the selected tiers')
     return units
   } catch (error) {

@@ -19,6 +19,8 @@ export interface TestFile {
   readonly tier: Tier
   /** Parts of test/install/install.sh, or `linux` or `root`. */
   readonly needs: readonly string[]
+  /** Whether it needs a part of that script. */
+  readonly needsTool: boolean
   readonly sharesProcess: boolean
   readonly hasUnits: boolean
 }
@@ -35,10 +37,12 @@ export function testFileOf(path: string, source = readFileSync(join(root, path),
   const hasAny = (...wanted: Mark[]) => wanted.some((mark) => found.has(mark))
   const changesRootTest = /^t\.(before|after|jobs|plan|end)/m.test(source)
   const everydayTier = hasAny('needs', 'slow') ? 'ci' : 'fast'
+  const needs: readonly string[] = found.get('needs')?.match(/\S+/g) ?? []
   return {
     path,
     tier: hasAny('release') ? 'release' : everydayTier,
-    needs: found.get('needs')?.match(/\S+/g) ?? [],
+    needs,
+    needsTool: needs.some((need) => need !== 'linux' && need !== 'root'),
     sharesProcess: !changesRootTest && !hasAny('needs', 'release', 'isolated', 'units'),
     hasUnits: hasAny('units'),
   }
