@@ -86,6 +86,24 @@ t.test('the indexes name the message, and a different message is refused', async
   t.strictSame(await read(protobuf(registry), withoutIndexes), { order_id: 'a' })
 })
 
+t.test('an integer that an imported message has widened fails an older reader', async (t) => {
+  const bill = 'syntax = "proto3"; import "sum.proto"; message Bill { Sum sum = 1; }'
+  const serdeOf = async (type: string, version: number) => {
+    const schema = `syntax = "proto3"; message Sum { ${type} cents = 1; }`
+    await registry.register('sum.proto', schema, [], 'PROTOBUF')
+    return protobuf(registry, bill, {
+      references: [{ name: 'sum.proto', subject: 'sum.proto', version, schema }],
+    })
+  }
+  const [older, newer] = [await serdeOf('int32', 1), await serdeOf('int64', 2)]
+  t.strictSame(await read(older, await write(newer, 'bills', { sum: { cents: -5 } })), { sum: { cents: -5 } })
+  const large = await write(newer, 'bills', { sum: { cents: 3e9 } })
+  t.match(await failure(read(older, large)), {
+    code: 'SERDE_FAILED',
+    message: /Sum.cents has the int64 3000000000/,
+  })
+})
+
 t.test('generated code replaces plain objects', async (t) => {
   const codec = { encode: (n: number) => Buffer.from([8, n]), decode: (bytes: Uint8Array) => bytes[1] ?? 0 }
   const serde = protobuf(registry, 'syntax = "proto3"; message Count { int32 n = 1; }', { codec })
