@@ -23,7 +23,7 @@ export interface SavedKey {
 
 /**
  * Returns the key's state in the newest snapshot of each name and version that has the key.
- * @throws KafkaError POLICY_VIOLATION if only an unreadable snapshot may have it
+ * @throws KafkaError POLICY_VIOLATION if only a snapshot that no table has saved may have it
  */
 export async function readSavedKey(
   snapshots: Snapshots,
@@ -53,9 +53,11 @@ export async function readSavedKey(
     }
   }
   if (found.length > 0 || unreadable === undefined) return found
+  const foreign = unreadable
+  await retryIfMoved(() => verifyChecksum(snapshots, foreign))
   throw new KafkaError(
     'POLICY_VIOLATION',
-    `the newest snapshot ${seriesLabel(unreadable)} of ${topic}-${unreadable.partition} is corrupt or was not saved by a table, and the key was found in no other`,
+    `the newest snapshot ${seriesLabel(unreadable)} of ${topic}-${unreadable.partition} was not saved by a table, so its keys cannot be looked up, and no other has this key`,
     { advice: 'lograft snapshot restore shows its content' },
   )
 }
@@ -80,6 +82,13 @@ async function search(
   if (text === undefined) return null
   const state: unknown = JSON.parse(JSON.stringify(fromText(text) ?? null, toPlain))
   return { name, version, partition, offset: snapshot.offset, savedAtMs: snapshot.savedAtMs, state }
+}
+
+/** Content that does not begin like a table's may be corrupt. Reading it to its end throws in that case. */
+async function verifyChecksum(snapshots: Snapshots, series: SnapshotSeries): Promise<void> {
+  const { topic, partition, name, version } = series
+  const snapshot = await snapshots.restore({ topic, partition, name, version })
+  for await (const _ of snapshot?.content ?? []);
 }
 
 function toPlain(_: string, value: unknown): unknown {

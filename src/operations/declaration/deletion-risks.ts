@@ -7,7 +7,6 @@ import { asKafkaError, type RetentionForecast } from '../../../client/internal.t
 import { retentionLimits } from '../../base/cleanup-policy.ts'
 import { formatDuration } from '../../base/units.ts'
 import { listItems } from '../../config/values.ts'
-import { keepPendingConfig, queueConfig } from '../../protocol/queues.ts'
 import { snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 import { growthWarning } from '../add-partitions.ts'
 import {
@@ -17,12 +16,11 @@ import {
   type TopicConfigs,
   undoMsOf,
 } from '../retention/preview.ts'
-import { forecastsOf, previewWarnings, queueLimitWarnings } from '../retention/warnings.ts'
+import { forecastsOf, kindRisks, previewWarnings, queueLimitWarnings } from '../retention/warnings.ts'
 import {
   canonicalValue,
   defaultAfter,
   hasPolicy,
-  isQueue,
   isSame,
   type TopicDifference,
 } from './topic-difference.ts'
@@ -115,22 +113,6 @@ function mayKeepLess({ name, from, to }: Edit): boolean {
   if (to !== undefined && isSame(name, to, from)) return false
   const [, keepsLess] = tighteningRules.find(([names]) => names.test(name)) ?? []
   return keepsLess !== undefined && (from === undefined || to === undefined || keepsLess(from, to))
-}
-
-function keepsDeadLetters({ [keepPendingConfig]: keep = 'auto', ...configs }: TopicConfigs): boolean {
-  return (keep === 'auto' ? configs['errors.deadletterqueue.group.enable'] : keep) === 'true'
-}
-
-/** These need a confirmation even if nothing is due for deletion yet. */
-function kindRisks(present: TopicConfigs, proposed: TopicConfigs): string[] {
-  const risks: string[] = []
-  if (isQueue(present) && !isQueue(proposed))
-    risks.push(`without ${queueConfig}, retention also deletes unfinished jobs`)
-  if (keepsDeadLetters(present) && !keepsDeadLetters(proposed))
-    risks.push('retention also deletes dead letters that are neither replayed nor dismissed')
-  if (hasPolicy(present, 'snapshot') && !hasPolicy(proposed, 'snapshot'))
-    risks.push('without the policy snapshot, records that no snapshot covers are no longer protected')
-  return risks
 }
 
 async function deletionsOf(

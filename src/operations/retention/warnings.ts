@@ -13,7 +13,7 @@ import { groupBy } from '../../base/maps.ts'
 import { sumOf } from '../../base/sum.ts'
 import { formatDuration } from '../../base/units.ts'
 import { count, named } from '../../base/wording.ts'
-import { queueConfig } from '../../protocol/queues.ts'
+import { keepPendingConfig, queueConfig } from '../../protocol/queues.ts'
 import { describeHold } from './holds.ts'
 import {
   delayedJobsOf,
@@ -98,6 +98,29 @@ function deletionWarnings(
   if (isCompacted(proposed) && !isCompacted(present))
     warnings.push('compaction would remove every record whose key has a newer record')
   return warnings
+}
+
+/** What a change means for snapshots and queues, for a caller that shows the deleted records by itself. */
+export const risksOfChange = (preview: RetentionPreview, forecasts: Forecasts): string[] => [
+  ...kindRisks(preview.present, preview.proposed),
+  ...stateWarnings(preview, forecasts),
+  ...queueLimitWarnings(preview),
+]
+
+function keepsDeadLetters({ [keepPendingConfig]: keep = 'auto', ...configs }: TopicConfigs): boolean {
+  return (keep === 'auto' ? configs['errors.deadletterqueue.group.enable'] : keep) === 'true'
+}
+
+/** The protections that a change removes. They matter even if nothing is due for deletion yet. */
+export function kindRisks(present: TopicConfigs, proposed: TopicConfigs): string[] {
+  const risks: string[] = []
+  if (present[queueConfig] === 'true' && proposed[queueConfig] !== 'true')
+    risks.push(`without ${queueConfig}, retention also deletes unfinished jobs`)
+  if (keepsDeadLetters(present) && !keepsDeadLetters(proposed))
+    risks.push('retention also deletes dead letters that are neither replayed nor dismissed')
+  if (hasSnapshotPolicy(present['cleanup.policy']) && !hasSnapshotPolicy(proposed['cleanup.policy']))
+    risks.push('without the policy snapshot, records that no snapshot covers are no longer protected')
+  return risks
 }
 
 /** A queue deletes no unfinished job for its size limit, and refuses producers instead. */

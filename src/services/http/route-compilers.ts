@@ -63,6 +63,11 @@ export function validationError(errors: readonly ValidationError[], part: string
 function reasonOf({ keyword, params, message, parentSchema }: ValidationError, part: string): string {
   if (keyword === 'const') return `must be ${JSON.stringify(params.allowedValue)}`
   if (keyword === 'enum') return `must be one of ${(params.allowedValues as unknown[]).join(', ')}`
+  if ((keyword === 'minLength' || keyword === 'minItems') && params.limit === 1) return 'must not be empty'
+  if (keyword === 'maxLength') return `must have at most ${params.limit} characters`
+  if (keyword === 'maxItems') return `must have at most ${params.limit} items`
+  if (keyword === 'minimum') return `must be at least ${params.limit}`
+  if (keyword === 'maximum') return `must be at most ${params.limit}`
   const unit = keyword === 'type' ? parentSchema?.['x-unit'] : undefined
   if (unit === 'time') return `must be ${timeForms}${part === 'querystring' ? ' (in a URL, + is %2B)' : ''}`
   if (unit !== undefined) return `${message}; ${unitAdvice(unit)}`

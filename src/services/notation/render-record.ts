@@ -2,6 +2,7 @@
  * Writes stored records as JSON. What cannot be decoded as requested is written as text, so that one odd record hides
  * no others.
  */
+import { stripVTControlCharacters } from 'node:util'
 import { isUtf8 } from 'node:buffer'
 import { StringDecoder } from 'node:string_decoder'
 import { deadLetterErrorOf, deadLetterOf, framingOf, hasOnlyHeaders } from '../../../client/internal.ts'
@@ -223,6 +224,9 @@ function searchable(bytes: Buffer | null, encoding: ReadEncoding): Searchable | 
   if (bytes === null) return null
   if (encoding === 'base64' || encoding === 'hex' || encoding === 'integer') return decoded(bytes, encoding)
   const text = bytes.toString()
+  // Such bytes are shown as base64, but may hold text, such as a line of a log with color codes.
+  if (encoding === 'auto' && (controlCharacter.test(text) || !isUtf8(bytes)) && decoded(bytes, encoding).encoding === 'base64')
+    return { encoding: 'text', text: [text, stripVTControlCharacters(text), bytes.toString('base64')].join('\n') }
   const isJson = encoding === 'json' || (encoding === 'auto' && startOfJson.test(text))
   const part = { encoding: isJson ? 'json' : 'text', text } as const
   if ((encoding !== 'json' && encoding !== 'auto') || !text.includes('\\')) return part

@@ -30,6 +30,22 @@ export async function topicMetadataOf(admin: Admin, name: string): Promise<Topic
   return topic
 }
 
+/** @throws HttpProblem 409 unless the topic has the id that the request names, if any */
+export function checkTopicId(name: string, actual: string, expected = actual): void {
+  if (actual === expected) return
+  const detail = `topic '${name}' has a different id: it may have been deleted and created again`
+  throw new HttpProblem(409, 'Different topic', detail, 'INCONSISTENT_TOPIC_ID')
+}
+
+/** The topic that a request is about to change. @throws unless it exists, with the id of the parameter `topicId` */
+export async function topicToChange(
+  request: FastifyRequest & { params: { topic: string }; query: { topicId?: string } },
+): Promise<TopicMetadata> {
+  const topic = await topicMetadataOf(readerOf(request), request.params.topic)
+  checkTopicId(topic.name, topic.topicId, request.query.topicId)
+  return topic
+}
+
 export interface LedPartition extends TopicPartition {
   /** -1 for none. */
   readonly leader: number

@@ -1,4 +1,5 @@
 /** The handlers of /api/queues. A job queue consists of a topic, a share group and its dead letters. */
+import { checkQueueNameUnused } from '../../../operations/new-queue.ts'
 import type { FastifyInstance } from 'fastify'
 import { onGroup } from '../../../protocol/acl.ts'
 import { callerOf } from '../access/caller.ts'
@@ -26,6 +27,7 @@ export function queueRoutes(app: FastifyInstance): void {
 
   serve(app, queueApi['POST /api/queues'], 'per resource', async (request, reply) => {
     const { name, ...options } = request.body
+    if (request.query.onlyNew === true) await checkQueueNameUnused(readerOf(request), name)
     const queue = await callerOf(request).client.admin().createQueue(name, options)
     if (!queue.isNew) return queue
     return reply

@@ -1,4 +1,5 @@
 /** What removes each segment of a topic, when, and what holds it back; and what a changed policy would delete. */
+import { risksOfChange } from '../../../operations/retention/warnings.ts'
 import type { FastifyInstance } from 'fastify'
 import type { Client, PartitionRetention } from '../../../../client/client.ts'
 import type { GroupPosition, GroupReport } from '../../../broker/status.ts'
@@ -64,14 +65,21 @@ export function retentionRoutes(
     const delayedJobs = []
     for (const { groupId } of queues)
       delayedJobs.push({ groupId, jobs: await delayedJobsOf(brokerClient, groupId, topic.name) })
+    const forecasted = partitions.map((retention) => ({
+      retention,
+      forecast: previewOf(explained, retention, pinsOf(configs, groups.items, retention.partition)),
+    }))
+    const risks = risksOfChange(
+      explained,
+      new Map(forecasted.map(({ retention, forecast }) => [retention.partition, forecast])),
+    )
     return {
       timeMs,
       refusal,
       ...(ineffective.length > 0 && { warnings: [...ineffective] }),
+      ...(risks.length > 0 && { risks }),
       delayedJobs: delayedJobs.filter(({ jobs }) => jobs > 0),
-      partitions: partitions.map((retention) => {
-        const pins = pinsOf(configs, groups.items, retention.partition)
-        const { now, soon, held } = previewOf(explained, retention, pins)
+      partitions: forecasted.map(({ retention, forecast: { now, soon, held } }) => {
         return {
           ...withSnapshots(retention, snapshots, configs),
           groups: visible.flatMap((group) => {

@@ -7,7 +7,7 @@ import { needsTopic } from '../access/route-access.ts'
 import { retentionApi } from '../operations/retention.ts'
 import { HttpProblem } from '../problem.ts'
 import { serve } from '../serve.ts'
-import { readerOf, topicMetadataOf } from './leaders.ts'
+import { readerOf, topicMetadataOf, topicToChange } from './leaders.ts'
 
 export function snapshotRoutes(app: FastifyInstance): void {
   serve(app, retentionApi['GET /api/topics/:topic/snapshots/state'], needsTopic('Read'), async (request) => {
@@ -23,10 +23,11 @@ export function snapshotRoutes(app: FastifyInstance): void {
     retentionApi['DELETE /api/topics/:topic/snapshots'],
     needsTopic('Delete'),
     async (request, reply) => {
-      const { name: topic } = await topicMetadataOf(readerOf(request), request.params.topic)
+      const { name: topic } = await topicToChange(request)
+      const { topicId: _checked, ...retired } = request.query
       await callerOf(request)
         .client.admin()
-        .retireSnapshots({ topic, ...request.query })
+        .retireSnapshots({ topic, ...retired })
         .catch(throwProblem)
       return reply.code(204).send()
     },

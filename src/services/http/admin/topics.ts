@@ -14,7 +14,7 @@ import type { HttpContext } from '../context.ts'
 import { topicApi } from '../operations/topics.ts'
 import { HttpProblem } from '../problem.ts'
 import { serve } from '../serve.ts'
-import { readerOf, topicMetadataOf } from './leaders.ts'
+import { readerOf, topicMetadataOf, topicToChange } from './leaders.ts'
 import { pageByName } from './paging.ts'
 import { offsetsOf, remoteSizeOf } from './topic-offsets.ts'
 
@@ -83,18 +83,14 @@ export function topicRoutes(app: FastifyInstance, { reports, status }: HttpConte
   })
 
   serve(app, topicApi['DELETE /api/topics/:topic'], needsTopic('Delete'), async (request, reply) => {
+    if (request.query.topicId !== undefined) await topicToChange(request)
     await callerOf(request).client.admin().deleteTopics([request.params.topic])
     return reply.code(204).send()
   })
 
   serve(app, topicApi['DELETE /api/topics/:topic/records'], needsTopic('Delete'), async (request) => {
-    const topic = await topicMetadataOf(readerOf(request), request.params.topic)
-    const { topicId = topic.topicId } = request.query
-    if (topicId !== topic.topicId) {
-      const detail = `topic '${topic.name}' has a different id: it may have been deleted and created again`
-      throw new HttpProblem(409, 'Different topic', detail, 'INCONSISTENT_TOPIC_ID')
-    }
-    const policies = status.cleanupPolicy(topicId)
+    const topic = await topicToChange(request)
+    const policies = status.cleanupPolicy(topic.topicId)
     if (policies === null)
       throw new HttpProblem(
         503,
@@ -115,7 +111,7 @@ export function topicRoutes(app: FastifyInstance, { reports, status }: HttpConte
 
   serve(app, topicApi['PATCH /api/topics/:topic'], needsTopic('Alter'), async (request, reply) => {
     const { params, query, body } = request
-    const topic = await topicMetadataOf(readerOf(request), params.topic)
+    const topic = await topicToChange(request)
     refuseInternal(topic)
     const warning = growthWarning({
       topic: topic.name,
@@ -144,7 +140,8 @@ export function topicRoutes(app: FastifyInstance, { reports, status }: HttpConte
     topicApi['PATCH /api/topics/:topic/configs'],
     needsTopic('AlterConfigs'),
     async (request, reply) => {
-      const { params, body } = request
+      const { params, query, body } = request
+      if (query.topicId !== undefined) await topicToChange(request)
       await callerOf(request)
         .client.admin()
         .alterConfigs({ type: 'topic', name: params.topic }, plainValues(body))

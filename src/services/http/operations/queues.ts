@@ -72,6 +72,11 @@ export const queueApi = operations('queues', {
     summary: 'Create a queue, or change the given options of one that exists',
     description:
       'It needs Create and DescribeConfigs on both topics, Read on the topic, and Read and AlterConfigs on the group. A topic with a different use gets 409.',
+    query: strict({
+      onlyNew: Type.Optional(
+        Type.Boolean({ description: 'changes nothing, and gets 409, if a topic or group has the name' }),
+      ),
+    }),
     body: NewQueue,
     bodyBytesMax: adminBodyBytesMax,
     responses: { 200: CreatedQueue, 201: CreatedQueue },

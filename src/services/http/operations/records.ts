@@ -9,6 +9,7 @@ import {
   nullableString,
   oneOfStrings,
   pointInTime,
+  sameTopic,
   strict,
   TopicName,
   TopicParams,
@@ -52,6 +53,7 @@ const ProduceQuery = strict({
   valueSubject: subject,
   valueMessage: message,
   repartition: Type.Optional(Type.Boolean({ description: 'ignores the partitions that the records name' })),
+  ...sameTopic,
 })
 export type ProduceQuery = Static<typeof ProduceQuery>
 
@@ -302,7 +304,7 @@ export const recordApi = operations('records', {
       'A request with an invalid record stores nothing. After a later failure, `results` of the problem document ' +
       'says for each record whether it is `stored`, `not stored` or `unknown`. A validation error names `line`, `record` ' +
       'and `field`. Elections are retried for 20 s, without duplicates. A missing topic is created, unless ' +
-      'auto.create.topics.enable is off (404) or the caller lacks Create (403). The body is UTF-8 unless a byte-order ' +
+      '`topicId` is given or auto.create.topics.enable is off (404), or the caller lacks Create (403). The body is UTF-8 unless a byte-order ' +
       'mark or `charset` says otherwise. With a schema, a string is taken as JSON text unless the encoding is json.',
     params: TopicParams,
     query: ProduceQuery,

@@ -2,7 +2,7 @@
 import { Type } from '@sinclair/typebox'
 import { GroupTypeName } from './groups.ts'
 import { operations } from './operation.ts'
-import { int32From, nullableInteger, nullableString, oneOfStrings, strict, TopicParams } from './schemas.ts'
+import { int32From, nullableInteger, nullableString, oneOfStrings, sameTopic, strict, TopicParams } from './schemas.ts'
 
 const RetentionQuery = strict({
   partition: Type.Optional(int32From(0, { description: 'all partitions without it' })),
@@ -224,7 +224,7 @@ export const retentionApi = operations('topics', {
     description:
       'The records that only it holds are deleted. Without `allowLoss`, it gets 409 if its state cannot be rebuilt, or if only it keeps the history. It also needs Read on the topic.',
     params: TopicParams,
-    query: strict({ name: SnapshotName, version: SnapshotVersion, allowLoss: Type.Optional(Type.Boolean()) }),
+    query: strict({ name: SnapshotName, version: SnapshotVersion, allowLoss: Type.Optional(Type.Boolean()), ...sameTopic }),
     responses: { 204: null },
     errors: [404, 409],
   },
@@ -243,6 +243,9 @@ export const retentionApi = operations('topics', {
         }),
         warnings: Type.Optional(
           Type.Array(Type.String(), { description: 'the limits that have no effect, after `set`' }),
+        ),
+        risks: Type.Optional(
+          Type.Array(Type.String(), { description: 'what `set` means for snapshots and queues' }),
         ),
         partitions: Type.Array(PartitionTimeline),
         delayedJobs: Type.Array(Type.Object({ groupId: Type.String(), jobs: Type.Integer() }), {

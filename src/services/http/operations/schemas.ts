@@ -40,6 +40,12 @@ export const adminBodyBytesMax = 1024 * 1024
 
 export const TopicName = Type.String({ minLength: 1, maxLength: 249 })
 export const TopicParams = strict({ topic: TopicName })
+/** The query parameter that ties a change to the topic that the caller has seen. */
+export const sameTopic = {
+  topicId: Type.Optional(
+    Type.String({ description: 'a topic with a different id gets 409, and a missing one 404' }),
+  ),
+}
 /** The router's limit, in percent-encoded characters. It is high, so that a schema's clearer error comes first. */
 export const pathParameterLengthMax = 16_384
 export const GroupParams = strict({ group: Type.String({ minLength: 1, maxLength: 1000 }) })

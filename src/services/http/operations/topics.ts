@@ -8,6 +8,7 @@ import {
   PageQuery,
   pageOf,
   StringOrNull,
+  sameTopic,
   strict,
   TopicName,
   TopicParams,
@@ -98,6 +99,7 @@ export const topicApi = operations('topics', {
     id: 'deleteTopic',
     summary: 'Delete a topic and its records',
     params: TopicParams,
+    query: strict(sameTopic),
     responses: { 204: null },
     errors: [404, 409],
   },
@@ -107,9 +109,7 @@ export const topicApi = operations('topics', {
     description:
       'It deletes from both tiers, up to the first open transaction of each partition. Internal topics, and those with the cleanup policy `snapshot` or only `compact`, get 409.',
     params: TopicParams,
-    query: strict({
-      topicId: Type.Optional(Type.String({ description: 'a topic with a different id gets 409' })),
-    }),
+    query: strict(sameTopic),
     responses: { 200: Type.Object({ partitions: Type.Array(EmptiedPartition) }) },
     errors: [404, 409],
   },
@@ -119,7 +119,7 @@ export const topicApi = operations('topics', {
     description:
       'Keys then belong to different partitions. So without `force`, a topic with the cleanup policy `snapshot` or `compact` gets 409, whose `warning` says what to do first.',
     params: TopicParams,
-    query: strict({ force: Type.Optional(Type.Boolean({ description: 'confirms the warning' })) }),
+    query: strict({ force: Type.Optional(Type.Boolean({ description: 'confirms the warning' })), ...sameTopic }),
     body: strict({ partitions: int32From(1, { description: 'the new total' }) }),
     bodyBytesMax: adminBodyBytesMax,
     responses: { 204: null },
@@ -136,6 +136,7 @@ export const topicApi = operations('topics', {
     id: 'alterTopicConfigs',
     summary: 'Change configs of a topic',
     params: TopicParams,
+    query: strict(sameTopic),
     body: ConfigChanges,
     bodyBytesMax: adminBodyBytesMax,
     responses: { 204: null },

@@ -1,4 +1,5 @@
 /** POST /api/topics/:topic/records. The body stays bytes until the worker thread has made batches of it. */
+import { checkTopicId } from '../admin/leaders.ts'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { KafkaError } from '../../../../client/client.ts'
 import { onTopicOrCluster } from '../../../protocol/acl.ts'
@@ -85,7 +86,9 @@ export async function produceRoute(
         nowMs: context.clock.now(),
       }
       const isSingleBatch = expectedEnd !== undefined
-      const topic = await findTopic(caller, params.topic, source, schemas, !isSingleBatch)
+      const mayCreate = !isSingleBatch && query.topicId === undefined
+      const topic = await findTopic(caller, params.topic, source, schemas, mayCreate)
+      checkTopicId(topic.name, topic.id, query.topicId)
       const rules = topics.rulesOf(topic.id)
       if (rules === undefined) throw unknownTopic(topic.name, 'was deleted during the request')
       const stickyPartition = batches.stickyPartition(topic, source.body.length)

@@ -171,7 +171,7 @@ t.test("a table's names and keys can be read, and a name can be retired", async 
   t.match(await client.snapshots.series('seats'), [{ version: 1 }])
   await fails(t, 1, /pass --name with one of counts\/1/, 'snapshot', 'discard', 'seats', '-p', '0')
   await client.snapshots.save({ topic: 'seats', partition: 0, offset: 2, name: 'counts', content: 'junk' })
-  await fails(t, 1, /counts\/1 of seats-0 is corrupt/, 'snapshot', 'get', 'seats', 'zoë')
+  await fails(t, 1, /counts\/1 of seats-0 was not saved by a table/, 'snapshot', 'get', 'seats', 'zoë')
   await fails(
     t,
     1,
