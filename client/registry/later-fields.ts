@@ -15,14 +15,31 @@ import { headerBytes } from './wire-format.ts'
 /** Every copy of the client knows this symbol. */
 export const guardSlot = Symbol.for('lograft.guardSlot')
 
-/** Rejects if the replacement lacks a field that only the stored value's schema has. */
-export type FieldGuard = (replacement: WrittenValue) => Promise<void>
+/**
+ * JSON can hold fields that its schema lacks, so an earlier version may copy those of a later one. This header then has
+ * the id of that later schema, by which they stay guarded.
+ */
+const copiedHeader = 'lograft.table.schema'
+
+/**
+ * Rejects if the replacement lacks a field that only the stored value's schema has. Otherwise it resolves with the id or
+ * GUID of that schema.
+ */
+export type FieldGuard = (replacement: WrittenValue) => Promise<number | string>
 
 export interface GuardSlot {
   /** The guard of the value that this one is about to replace. */
   readonly replaced?: FieldGuard | undefined
   /** The serde sets it if a later version has written this value. */
   found?: FieldGuard
+  /** The serde sets the headers that a replacement needs. */
+  headers?: Readonly<Record<string, string>>
+}
+
+/** The id or GUID of the later schema whose fields a stored value may have copied. */
+export function copiedSchemaOf({ headers }: SerdeContext): number | string | undefined {
+  const id = headers?.find(({ key }) => key === copiedHeader)?.value?.toString()
+  return id !== undefined && /^\d+$/.test(id) ? Number(id) : id
 }
 
 export type GuardContext = SerdeContext & { readonly [guardSlot]?: GuardSlot }
@@ -58,7 +75,10 @@ export class LaterFields {
 
   /** Checks a replacement, or guards a stored value. Only a check and the first value of a schema are asynchronous. */
   visit(slot: GuardSlot, subject: string, value: WrittenValue): Promise<void> | undefined {
-    if (slot.replaced !== undefined) return slot.replaced(value)
+    if (slot.replaced !== undefined)
+      return slot.replaced(value).then((id) => {
+        if (this.#format.schemaType === 'JSON') slot.headers = { [copiedHeader]: `${id}` }
+      })
     const key = `${value.id} ${subject}`
     const later = this.#later.get(key)
     if (later === null) return undefined
@@ -68,12 +88,13 @@ export class LaterFields {
         return this.visit(slot, subject, value)
       })
     // A string takes less memory than a Buffer, and does not keep the fetched response alive.
-    slot.found = this.#guardOf(subject, later, value.payload.toString('latin1'))
+    slot.found = this.#guardOf(subject, value.id, later, value.payload.toString('latin1'))
     return undefined
   }
 
   #guardOf(
     subject: string,
+    id: number | string,
     later: { writer: WriterSchema; compare?: Comparison },
     stored: string,
   ): FieldGuard {
@@ -82,7 +103,7 @@ export class LaterFields {
       try {
         later.compare ??= await comparisonOf(this.#format, await writer(), later.writer)
         const field = await later.compare(Buffer.from(stored, 'latin1'), payload)
-        if (field === null) return
+        if (field === null) return id
         loss = `the update would erase its field ${field}`
       } catch (error) {
         if (error instanceof RegistryFailed) throw error

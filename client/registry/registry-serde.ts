@@ -7,7 +7,7 @@ import { InvalidArgument, KafkaError, RegistryFailed, SerdeFailed } from '../bas
 import { isPromise } from '../base/is-promise.ts'
 import { checkOptions } from '../base/options.ts'
 import { requireBytes, type Serde, type SerdeContext } from '../base/serdes.ts'
-import { type GuardContext, guardSlot, LaterFields } from './later-fields.ts'
+import { copiedSchemaOf, type GuardContext, guardSlot, LaterFields } from './later-fields.ts'
 import type { Read, ReferencedSchema, SchemaFormat, SchemaWriter } from './schema-format.ts'
 import type { RegisteredSchema, SchemaReference, SchemaRegistry } from './schema-registry.ts'
 import { framingOf, headerBytes, writeHeader } from './wire-format.ts'
@@ -120,7 +120,9 @@ export class RegistrySerde<T> implements Serde<T> {
         : decode<T>(framed, id, read, context)
     const slot = context?.[guardSlot]
     if (slot === undefined) return value
-    const written = { id, payload: framed.subarray(headerBytes), writer: () => this.#writerOf(id, subject) }
+    const writerId = (context && copiedSchemaOf(context)) ?? id
+    const payload = framed.subarray(headerBytes)
+    const written = { id: writerId, payload, writer: () => this.#writerOf(writerId, subject) }
     const visit = (decoded: T): T | Promise<T> =>
       this.#laterFields
         ?.visit(slot, named ?? `${context?.topic}-value`, written)

@@ -52,7 +52,7 @@ export class EventWriters {
    * Notes a batch, and returns for each event the version of the reader's name that it needs. An event without a
    * declaration needs the version that has written it, because nothing says that an earlier one reads it correctly.
    */
-  note(records: readonly RecordView[], { settings: { name }, warn }: TableModel): number[] {
+  note(records: readonly RecordView[], { settings: { name, snapshot }, warn }: TableModel): number[] {
     let writer: SeriesId | null = null
     return records.map(({ headers, offset }) => {
       const needed = neededBy(headers, name)
@@ -65,7 +65,8 @@ export class EventWriters {
       if (writer?.name === name) this.highestVersion = Math.max(this.highestVersion, writer.version)
       else if (needed?.name !== name) this.lastForeign = offset
       if (needed?.name === name) return needed.version
-      return writer?.name === name ? writer.version : 0
+      // A table without snapshots has no versions, so it is not the writer's earlier code.
+      return snapshot !== undefined && writer?.name === name ? writer.version : 0
     })
   }
 }

@@ -14,7 +14,7 @@ import type { Cluster } from '../connection/cluster.ts'
 import { ConditionalAppend } from '../producer/conditional-append.ts'
 import type { Producer } from '../producer/producer.ts'
 import { type ProducerSettings, producerSettingsOf } from '../producer/producer-settings.ts'
-import type { FieldGuard } from '../registry/later-fields.ts'
+import type { FieldGuard, GuardSlot } from '../registry/later-fields.ts'
 import { Drafts } from './drafts.ts'
 import { appendHeaders, eventHeaders, type WriterHeaders } from './event-writers.ts'
 import type { PendingWrite } from './pending-write.ts'
@@ -156,7 +156,9 @@ export class PartitionWriter {
     let roundBytes = 0
     for (const queued of round) {
       const { call, key, isCaughtUp } = queued
-      if (roundBytes >= roundBytesMax) break
+      // Listeners learn of a write only once it is committed, and the next `decide` may consult their index.
+      const awaitsListeners = call.write.isConditional && reader.watchers.size > 0 && drafts.texts.size > 0
+      if (roundBytes >= roundBytesMax || awaitsListeners) break
       if (this.#slice.shouldYield()) await this.#slice.yieldToEventLoop()
       if (call.stage === 'settled') continue
       const stored = state.entries.get(key.id)
@@ -213,10 +215,11 @@ export class PartitionWriter {
     const records: DecidedRecord[] = []
     let after = before
     for (const value of values) {
+      const slot: GuardSlot | undefined = replaced && { replaced }
       // `evolve` may change an event that shares memory with the bytes.
-      const event = await model.decodeValue(value && Buffer.from(value), [], replaced && { replaced })
+      const event = await model.decodeValue(value && Buffer.from(value), [], slot)
       const needed = model.minVersionOf(event)
-      records.push({ key: bytes, value, headers: needed && eventHeaders(needed) })
+      records.push({ key: bytes, value, headers: needed ? eventHeaders(needed) : slot?.headers })
       after = model.apply(id, after, event)
     }
     return { records, after }

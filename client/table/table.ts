@@ -192,7 +192,7 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
   /**
    * Calls the listener after a key has changed, with undefined if it was deleted. Changes that arrive together are
    * reported once. The listener is not awaited, and its errors are logged. Returns a function that ends the calls.
-   * While a table has a listener, its updates conflict with every record of their partition.
+   * While a table has a listener, its updates conflict with every record of their partition, and are written one by one.
    */
   watch(listener: (key: K, state: S | undefined) => unknown): () => void {
     checkFunction('listener', listener)

@@ -34,7 +34,10 @@ interface Noted {
 /** How long a start waits for a serde, and so for its registry. */
 const decodeMsMax = 2_000
 const transitionsMax = 16
-const transitionBytesMax = 16 * 1024
+const smallBytesMax = 16 * 1024
+const largeBytesMax = 1024 * 1024
+/** All large transitions count as one shape, so only the last of them is kept. */
+const largeShape = Infinity
 /** The properties in which events commonly have their type. */
 const typeProperties = new Set(['type', 'eventType', 'event', 'kind', 'action', 'op', 'status'])
 
@@ -59,7 +62,7 @@ export class Transitions {
     batchOffset: number,
   ): StateText {
     // `evolve` may change the event, and its bytes with it.
-    const shape = shapeOf(event)
+    const shape = isLarge(record.value, before ?? this.#model.initialText) ? largeShape : shapeOf(event)
     const isKnown = (this.#byShape.get(shape)?.input.offset ?? -1) > batchOffset
     const input = isKnown ? null : inputOf(key, before ?? this.#model.initialText, record)
     const after = this.#model.apply(key.id, before, event)
@@ -98,7 +101,10 @@ export class Transitions {
     const decoding = Promise.all(saved.map((one) => this.#decode(one).catch(() => [])))
     const decoded = await scope.withTimeout(decoding, decodeMsMax, 'decoding').catch(() => [])
     const kept = decoded.flat().filter(({ id }) => keys.has(id))
-    for (const { id, input, event } of kept) this.#note(shapeOf(event), { id, input, after: input.after })
+    for (const { id, input, event } of kept) {
+      const shape = isLarge(input.value, input.before) ? largeShape : shapeOf(event)
+      this.#note(shape, { id, input, after: input.after })
+    }
     return kept.find(({ id, input, event }) => !this.#reproduces(id, input, event))?.input
   }
 
@@ -118,7 +124,10 @@ export class Transitions {
   }
 }
 
-/** Returns null if it is too large to keep. */
+const isLarge = (value: Buffer | string | null, before: StateText): boolean =>
+  (value?.length ?? 0) + (before?.length ?? 0) > smallBytesMax
+
+/** Returns null if it is too large to keep. The key and the headers may double the size of a small one. */
 function inputOf(
   { bytes }: EncodedKey,
   before: StateText,
@@ -129,7 +138,7 @@ function inputOf(
     (sum, header) => sum + header.key.length + (header.value?.length ?? 0),
     bytes.length + (value?.length ?? 0) + (before?.length ?? 0),
   )
-  if (size > transitionBytesMax) return null
+  if (size > (isLarge(value, before) ? largeBytesMax : 2 * smallBytesMax)) return null
   return {
     offset,
     key: bytes.toString('latin1'),

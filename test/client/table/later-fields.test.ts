@@ -110,7 +110,7 @@ for (const [name, format] of Object.entries(formats)) {
 }
 
 test(
-  'an update may copy the field of a later version',
+  'an update may copy the field of a later version, but the next one may not erase it',
   async (t, stage) => {
     const old = await open(stage, openSchema, false)
     await old.put('ada', plain)
@@ -119,6 +119,11 @@ test(
       ...blocked,
       name: 'Eve',
     })
+    await old.update('ada', (user) => user && { ...user, name: 'Zoe' })
+    for (const table of [old, await open(stage, openSchema, false)])
+      await t.rejects(table.update('ada', rename), erased, 'the copy stays guarded')
+    await old.put('ada', plain)
+    t.match(await old.update('ada', rename), { name: 'Eve' })
   },
   { http: true },
 )

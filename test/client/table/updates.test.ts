@@ -14,9 +14,6 @@ const outcomesOf = async (calls: Promise<unknown>[]) =>
 
 test('concurrent updates are decided in order, and share one append', async (t, { client, cluster }) => {
   const stock = await openStock(client, { partitions: 3 })
-  const changes: unknown[] = []
-  stock.watch(() => Promise.reject(new Error('a faulty listener')))
-  const unwatch = stock.watch((...change) => changes.push(change))
   const appends = cluster.faults.delayRequests({ api: 'ConditionalProduce', ms: 1 })
   const decides = [takeOne, () => [1, 1], takeOne, () => [], takeOne, takeOne]
   t.strictSame(await outcomesOf(decides.map((decide) => stock.update('lamp', decide))), [
@@ -28,6 +25,10 @@ test('concurrent updates are decided in order, and share one append', async (t, 
     'sold out',
   ])
   t.equal(appends.fired, 1)
+  const changes: unknown[] = []
+  stock.watch(() => Promise.reject(new Error('a faulty listener')))
+  const unwatch = stock.watch((...change) => changes.push(change))
+  await stock.update('lamp', () => [1, -1])
   unwatch()
   await client.producer().send({ topic, key: 'lamp', value: '5' })
   await stock.refresh()
@@ -272,6 +273,8 @@ test('an index that a listener keeps is guarded against updates and producers', 
     await client.producer().send({ topic: 'users', key: address, value: `"other ${address}"` })
     t.equal(await claims[1]?.('late', `other ${address}`), undefined)
   }
+  const ofOneInstance = await Promise.all(['ada', 'bob', 'cyd'].map((user) => claims[0]?.(user, 'd')))
+  t.strictSame(ofOneInstance, ['d', undefined, undefined])
 })
 
 for (const [kind, key] of [

@@ -4,7 +4,7 @@
 import { text } from 'node:stream/consumers'
 import t from 'tap'
 import { type Client, json, type Serde } from '../../../client/client.ts'
-import { type StockOptions, simulatedTests, snapshotOf } from './fixture.ts'
+import { openStock, type StockOptions, simulatedTests, snapshotOf } from './fixture.ts'
 
 const test = simulatedTests(t)
 const topic = 'accounts'
@@ -279,3 +279,30 @@ test('a stored snapshot that is known to mix two kinds of evolve is not restored
   await client.snapshots.save({ topic, partition: 0, offset: 1, content })
   t.equal((await open(client, 1)).get('ada'), 1)
 })
+
+test('a table without snapshots applies the undeclared events of any version', async (t, { client }) => {
+  const headers = { 'lograft.table.writer': 'default/2' }
+  const owner = await openStock(client, { snapshot: {} })
+  await client.producer().send({ topic: 'stock', key: 'lamp', value: '5', headers })
+  await owner.refresh()
+  t.throws(() => owner.get('lamp'), { message: /needs version 2/ })
+  t.equal((await openStock(client)).get('lamp'), 5)
+})
+
+for (const large of ['state', 'event'])
+  test(`a different evolve is noticed although each ${large} is large`, async (t, { client }) => {
+    const paddingOf = (part: string) => (part === large ? 'x'.repeat(100_000) : '')
+    const openWith = (factor: number) =>
+      client.table('padded', {
+        initial: () => ({ sum: 0, padding: paddingOf('state') }),
+        evolve: (state, { cents }: { cents: number; padding: string }) => ({
+          ...state,
+          sum: state.sum + factor * cents,
+        }),
+        snapshot: { name: 'sums', keepHistory: true, every: 1 },
+      })
+    const first = await openWith(1)
+    await first.update('ada', () => [{ cents: 5, padding: paddingOf('event') }])
+    await first.close()
+    t.equal((await openWith(2)).get('ada').sum, 10)
+  })
