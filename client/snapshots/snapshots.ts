@@ -429,7 +429,7 @@ export async function upload(
     }
     await producer.flush()
     throwFailure()
-    // Brokers of older releases ignore the id in the description.
+    // The broker checks this too, but reports it only as an invalid record.
     checkTopicId(target, (await findSnapshottedTopic(cluster, target)).topicId)
     const description = { offset, sizeBytes, checksum, firstChunk, savedAtMs: clock.now(), topicId }
     if (series === null)

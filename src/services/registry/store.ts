@@ -12,7 +12,7 @@ import { settle } from './schema-analysis.ts'
 import type { SchemasLog } from './schemas-log.ts'
 import { RegistryState } from './state.ts'
 
-/** How long conflicting appends are retried. Only direct producers and brokers of earlier releases cause them. */
+/** How long conflicting appends are retried. Only direct producers cause them. */
 const contentionMsMax = 30_000
 const queuedWritesMax = 10_000
 
@@ -191,7 +191,7 @@ export class SchemaStore {
     progress.offset = Math.max(progress.offset, end)
   }
 
-  /** Starts over if the topic's id has changed: a broker of an earlier release may have deleted it. */
+  /** Starts over if the topic's id has changed, because it was then deleted and created again. */
   #checkTopic(): void {
     if (this.#options.host.topicId !== this.#progress.topicId) this.#startOver()
   }

@@ -103,7 +103,6 @@ function isSelected(renderer: RecordRenderer, partition: number, record: RecordV
 
 function recordsOf(partition: number, bytes: Buffer, at: number): RecordView[] {
   try {
-    // A leader that runs an earlier release has not verified the batch.
     if (!batch.verifyCrc(bytes, at)) throw new Refused('CORRUPT_MESSAGE', 'it fails its checksum')
     return readRecords(bytes, at, { maxExpandedBytes })
   } catch (error) {
