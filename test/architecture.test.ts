@@ -61,7 +61,7 @@ const pure = [
 const nativeAllowed: { readonly [file: string]: readonly string[] } = {
   'src/security/authentication/hashing.ts': ['node:crypto'],
   'src/operations/dead-letters/selection.ts': ['node:crypto'],
-  'src/services/notation/render-record.ts': ['node:buffer', 'node:string_decoder'],
+  'src/services/notation/render-record.ts': ['node:buffer', 'node:string_decoder', 'node:util'],
   'src/tools/backup/format/documents.ts': ['node:crypto'],
   'src/tools/migrate/schemas.ts': ['node:util'],
   'src/tools/migrate/records/legacy-messages.ts': ['node:zlib'],

@@ -67,8 +67,8 @@ export class Raise {
     this.#scope.cancel()
     this.#refuseStart(
       new DataFolderRefused(
-        `${peer} runs a release or a feature level that this broker cannot join, so ${dataDirectory.path} was left as ` +
-          `it is. If the cluster is below feature level ${baseLevel}, stop all its brokers and start them with this ` +
+        `${peer} runs a release or a feature level that this broker cannot join, so ${dataDirectory.path} was not ` +
+          `upgraded. If the cluster is below feature level ${baseLevel}, stop all its brokers and start them with this ` +
           'release. To avoid downtime, start this broker with its earlier release again, upgrade the cluster to 0.10, ' +
           'and run `lograft cluster upgrade` first (see docs/upgrades.md)',
       ),

@@ -1,7 +1,7 @@
 import t from 'tap'
 import { CancellationScope } from '../../../client/base/cancellation-scope.ts'
 import { KafkaError } from '../../../client/base/errors.ts'
-import { nodeTransport } from '../../../client/base/node-transport.ts'
+import { nodeTransport } from '../../../client/base/transport.ts'
 import { type Query, type QueryOutcome, sendToLeaders } from '../../../client/partitions/leader-queue.ts'
 
 const queryOf = (partition: number, leader: number, bytes = 0): Query => ({
