@@ -53,6 +53,8 @@ function isAlmostMultiple(value: Numeric, divisor: Numeric): boolean {
   return Math.abs(quotient - Math.round(quotient)) <= 1e-9
 }
 
+const isRounded = (value: Numeric, limit: Numeric): boolean => value === exact(Number(limit))
+
 /** Equal values, and only those, have the same identity in a Set. */
 function identityOf(value: unknown): string {
   if (isNumeric(value)) return exact(value).toString(16)
@@ -99,8 +101,8 @@ const keywords = (isLenient: boolean): Record<string, Keyword> => ({
     },
     messageOf: () => 'must be equal to one of the allowed values',
   },
-  maximum: onNumbers('<=', (value, limit) => value <= limit),
-  minimum: onNumbers('>=', (value, limit) => value >= limit),
+  maximum: onNumbers('<=', (value, limit) => value <= limit || (isLenient && isRounded(value, limit))),
+  minimum: onNumbers('>=', (value, limit) => value >= limit || (isLenient && isRounded(value, limit))),
   exclusiveMaximum: onNumbers('<', (value, limit) => value < limit),
   exclusiveMinimum: onNumbers('>', (value, limit) => value > limit),
   multipleOf: onNumbers(
@@ -114,7 +116,7 @@ const keywords = (isLenient: boolean): Record<string, Keyword> => ({
   },
 })
 
-/** @param isLenient also accepts a sum such as 0.1 + 0.2 as a multiple of 0.1 */
+/** @param isLenient also accepts a sum such as 0.1 + 0.2 as a multiple of 0.1, and a limit that was rounded to a double */
 export function useExactKeywords(ajv: Ajv, isLenient: boolean): void {
   for (const [keyword, { checkOf, messageOf }] of Object.entries(keywords(isLenient)))
     ajv.removeKeyword(keyword).addKeyword({

@@ -31,7 +31,7 @@ export interface ValidatorOptions {
   readonly requiresReferences?: boolean
   /**
    * Also accepts what clients up to 0.10 have stored: null where a schema has OpenAPI's `nullable`, and a number within
-   * a rounding error of a multiple.
+   * a rounding error of a multiple or of a limit.
    */
   readonly isLenient?: boolean
 }

@@ -76,6 +76,13 @@ t.test('what earlier clients have stored stays readable, but nobody writes it', 
   }
 })
 
+t.test('the largest int64 stays readable where a client has stored it rounded', async (t) => {
+  const serde = jsonSchema(registry, { maximum: 2n ** 63n - 1n })
+  t.equal(await read(serde, `${2 ** 63}`), 9223372036854776000n)
+  await t.rejects(read(serde, `${2 ** 64}`), { message: /must be <=/ })
+  await t.rejects(async () => serde.serialize(2n ** 63n, context), { message: /must be <=/ })
+})
+
 t.test('large integers are bigints in values and in schemas, unless exactIntegers is false', async (t) => {
   const schema = { type: 'integer', maximum: 2n ** 63n - 1n }
   const largest = `${schema.maximum}`
