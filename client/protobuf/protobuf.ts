@@ -31,7 +31,7 @@ import {
   type SchemaFormat,
   schemaTextOf,
 } from '../registry/registry-serde.ts'
-import type { SchemaRegistry } from '../registry/schema-registry.ts'
+import type { SchemaReference, SchemaRegistry } from '../registry/schema-registry.ts'
 import { javaScript, type ProtobufLongs, valueOfMessage } from './protobuf-messages.ts'
 import { overflowCheck } from './protobuf-overflow.ts'
 
@@ -124,12 +124,12 @@ function formatOf(schema: string, options: ProtobufOptions, longs: ProtobufLongs
         return afterHeader(indexes, codec.encode(value))
       },
     },
-    async readerOf(text, writersReferences) {
+    async readerOf(text, writersReferences, direct = []) {
       const writer = parseFile(text)
       const writersImports = await writersReferences().then(parseAll, (error: unknown) => {
-        // A reader with its own schema needs no access to the subjects of imports.
-        if (error instanceof RegistryFailed && !error.retriable) return imported
-        throw error
+        if (!(error instanceof RegistryFailed) || error.retriable) throw error
+        checkSameVersions(direct, references, error)
+        return imported
       })
       const writersType = rootOf([...writersImports, writer]).lookup(`.${expected}`)
       const check = writersType instanceof protobufjs.Type ? overflowCheck(writersType, type) : null
@@ -146,6 +146,30 @@ function formatOf(schema: string, options: ProtobufOptions, longs: ProtobufLongs
           (error) => error instanceof SerdeFailed,
         )
     },
+  }
+}
+
+/**
+ * A reader's own imports can stand in for those that it may not fetch, but only in the same versions, because a
+ * different version may have wider integers.
+ * @throws RegistryFailed
+ */
+function checkSameVersions(
+  writers: readonly SchemaReference[],
+  readers: readonly SchemaReference[],
+  cause: RegistryFailed,
+): void {
+  const versionOf = ({ subject, version }: SchemaReference): string =>
+    `version ${version} of ${subject.replace(/^:\.[^:]*:/, '')}`
+  for (const written of writers) {
+    const own = readers.find(({ name }) => name === written.name)
+    if (own !== undefined && versionOf(own) !== versionOf(written))
+      throw new RegistryFailed(
+        `the writer imports ${versionOf(written)}, which cannot be compared with the reader's ${versionOf(own)}: ${cause.message}`,
+        cause.status,
+        cause.errorCode,
+        { cause },
+      )
   }
 }
 

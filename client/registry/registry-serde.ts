@@ -160,7 +160,7 @@ export class RegistrySerde<T> implements Serde<T> {
       )
     let read: Read
     try {
-      read = await this.#format.readerOf(writer.schema, references)
+      read = await this.#format.readerOf(writer.schema, references, writer.references)
     } catch (cause) {
       // The record is not at fault when the registry is unavailable.
       if (cause instanceof KafkaError) throw cause

@@ -20,8 +20,15 @@ export interface SchemaFormat {
   readonly schemaType: SchemaType
   /** null for a serde that only reads. */
   readonly writer: SchemaWriter | null
-  /** @param references resolves with all that the writer's schema refers to, each after those that it uses */
-  readerOf(schema: string, references: () => Promise<ReferencedSchema<string>[]>): Read | Promise<Read>
+  /**
+   * @param references resolves with all that the writer's schema refers to, each after those that it uses
+   * @param direct the references that the schema itself names, which need no access to their subjects
+   */
+  readerOf(
+    schema: string,
+    references: () => Promise<ReferencedSchema<string>[]>,
+    direct?: readonly SchemaReference[],
+  ): Read | Promise<Read>
   /** Returns the format of another version of the schema, with which `LaterFields` finds the fields that it adds. */
   withSchema?(schema: string, references: readonly ReferencedSchema<string>[]): SchemaFormat
 }

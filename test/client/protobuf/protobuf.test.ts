@@ -173,6 +173,23 @@ t.test("an integer that the reader's type cannot hold fails the record, also wit
   }
 })
 
+t.test("a reader that is denied the writer's imports reads only if it has the same versions", async (t) => {
+  const server = await RegistryServer.listen(t)
+  const payment = proto3('import "money.proto"; message Payment { Money sum = 1; }')
+  const money = { name: 'money.proto', subject: 'money', version: 2 }
+  const unused = { name: 'other.proto', subject: 'other', version: 1 }
+  server.add('orders-value', payment, { schemaType: 'PROTOBUF', references: [money, unused] })
+  const denied = { status: 403, body: '{"error_code":40301,"message":"denied"}' }
+  server.fault = () => (server.seen.at(-1)?.startsWith('GET /subjects') ? denied : null)
+  const registry = new SchemaRegistry({ url: server.url })
+  const read = async (version: number, type: string) =>
+    protobuf(registry, payment, {
+      references: [{ ...money, version, schema: proto3(`message Money { ${type} cents = 1; }`) }],
+    }).deserialize(Buffer.from('0000000001' + '00' + '0a06' + '0880bcc1960b', 'hex'), context)
+  t.strictSame(await read(2, 'int64'), { sum: { cents: 3_000_000_000 } })
+  await t.rejects(read(1, 'int32'), { code: 'REGISTRY_FAILED', message: /version 2 of money.*denied/ })
+})
+
 t.test('bytes that their own schema cannot hold fail, and padded integers do not', async (t) => {
   const { read } = await withWriter(
     t,
