@@ -9,8 +9,7 @@ import { count, duration } from './format.ts'
 import { print } from './terminal.ts'
 
 export interface FailingUpload extends TopicPartition {
-  /** null from brokers of older releases. */
-  readonly failingMs: number | null
+  readonly failingMs: number
 }
 
 const namedMax = 20
@@ -35,15 +34,15 @@ export async function findFailingUploads(
   return (await Promise.all(responses))
     .flat()
     .filter(({ isUploadFailing }) => isUploadFailing)
-    .map(({ topic, partition, uploadFailingMs = null }) => ({ topic, partition, failingMs: uploadFailingMs }))
-    .sort((a, b) => (b.failingMs ?? 0) - (a.failingMs ?? 0))
+    .map(({ topic, partition, uploadFailingMs = 0 }) => ({ topic, partition, failingMs: uploadFailingMs }))
+    .sort((a, b) => b.failingMs - a.failingMs)
 }
 
 export async function printFailingUploads(uploads: readonly FailingUpload[]): Promise<void> {
   if (uploads.length === 0) return
   const named = uploads
     .slice(0, namedMax)
-    .map((one) => `${partitionName(one)}${one.failingMs === null ? '' : ` (for ${duration(one.failingMs)})`}`)
+    .map((one) => `${partitionName(one)} (for ${duration(one.failingMs)})`)
   const more = uploads.length > namedMax ? ` and ${uploads.length - namedMax} more` : ''
   await print([
     '',

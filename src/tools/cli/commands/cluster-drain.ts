@@ -43,7 +43,7 @@ export function runClusterDrain(nodeId: number, flags: DrainFlags): Promise<void
 
 function explainUnsupported(error: unknown): never {
   if (!(error instanceof UnsupportedVersion)) throw error
-  throw new CommandError('a broker of this cluster cannot drain: all must run lograft 0.4.0 or later')
+  throw new CommandError('only a cluster of lograft can drain a broker')
 }
 
 /** The polls for which the drain may be missing, because the broker that responds may lag behind the controller. */
