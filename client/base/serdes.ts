@@ -19,6 +19,8 @@ export interface SerdeContext {
   readonly headers?: readonly RecordHeader[]
   /** Whether a table calls, whose state would keep a misread record for good. */
   readonly isTable?: boolean
+  /** Whether a table only asks how a key would be read back. The bytes are not stored, so they need no registry. */
+  readonly isLookup?: boolean
 }
 
 /**

@@ -68,6 +68,8 @@ export class RegistrySerde<T> implements Serde<T> {
   readonly #readers: BoundedMap<number | string, Read>
   /** null for a serde that only reads. */
   readonly #laterFields: LaterFields | null
+  /** Reads what this serde writes. It is prepared with the first key of a table, because look-ups cannot wait. */
+  #ownReader: Read | null = null
 
   constructor(registry: SchemaRegistry, format: SchemaFormat, options: RegistrySerdeOptions<unknown>) {
     if (typeof registry?.schema !== 'function')
@@ -85,6 +87,7 @@ export class RegistrySerde<T> implements Serde<T> {
   serialize(value: T, context: SerdeContext): Buffer | Promise<Buffer> {
     const { writer } = this.#format
     if (writer === null) throw new SerdeFailed('a serde without a schema can only read')
+    if (context.isLookup === true) return encode(writer, value, context)
     const named = this.#options.subject?.(context)
     const id = this.#ids[context.part].get(named ?? context.topic)
     if (id === undefined) return this.#serializeFirst(writer, value, context, named)
@@ -107,6 +110,10 @@ export class RegistrySerde<T> implements Serde<T> {
   }
 
   deserialize(encoded: Buffer | null, context?: GuardContext): T | Promise<T> {
+    if (context?.isLookup === true) return this.#readBack(requireBytes(encoded), context)
+    const { writer } = this.#format
+    if (context?.isTable === true && context.part === 'key' && this.#ownReader === null && writer !== null)
+      return this.#prepareOwnReader(writer).then(() => this.deserialize(encoded, context))
     const framing = framingOf(context?.part ?? 'value', requireBytes(encoded), context?.headers ?? [])
     if (framing === null)
       throw new SerdeFailed('the bytes were not written by a schema registry client: the first byte is not 0')
@@ -128,6 +135,19 @@ export class RegistrySerde<T> implements Serde<T> {
         ?.visit(slot, named ?? `${context?.topic}-value`, written)
         ?.then(() => decoded, failAsGateway) ?? decoded
     return isPromise(value) ? Promise.resolve(value).then(visit) : visit(value as T)
+  }
+
+  #readBack(framed: Buffer, context: SerdeContext): T {
+    if (this.#ownReader === null) throw new SerdeFailed('the table has no key yet')
+    return this.#ownReader(framed.subarray(headerBytes), context) as T
+  }
+
+  async #prepareOwnReader({ schema }: SchemaWriter): Promise<void> {
+    const references = (this.#options.references ?? []).map((one) => ({
+      ...one,
+      schema: schemaTextOf(one.schema) ?? JSON.stringify(one.schema),
+    }))
+    this.#ownReader = await this.#format.readerOf(schema, async () => references)
   }
 
   get #ownReferences(): SchemaReference[] {

@@ -68,6 +68,25 @@ export class TableModel {
     return this.#idOfDecoded(isJson ? parseWithBigints(toJsonText(key, true)) : key)
   }
 
+  /**
+   * The id under which a write would store the key. It differs from `idOf` if the serde fills in a default, or reads 5n
+   * as 5. Returns null if the serde refuses the key, or cannot tell at once.
+   */
+  storedIdOf(key: unknown): string | null {
+    if (this.hasStringKeys) return null
+    const context = { ...this.#contextOf('key', []), isLookup: true }
+    try {
+      const decoded = andThen(serialize(this.settings.type, context, key), (bytes) =>
+        this.#keySerde.deserialize(toBuffer(bytes, 'key'), context),
+      )
+      if (!isPromise(decoded)) return this.#idOfDecoded(decoded)
+      void Promise.allSettled([decoded])
+    } catch {
+      // No record can have a key that its serde refuses.
+    }
+    return null
+  }
+
   #idOfDecoded(key: unknown): string {
     if (!this.hasStringKeys) return toCanonicalText(key)
     if (typeof key !== 'string') throw new InvalidArgument(`key must be a string, not ${describeValue(key)}`)

@@ -250,7 +250,9 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
   }
 
   #textOf(key: K): StateText {
-    const [reader, id] = [this.#parts.reader, this.model.idOf(key)]
+    const { reader } = this.#parts
+    const givenId = this.model.idOf(key)
+    const id = reader.find(givenId) === undefined ? (this.model.storedIdOf(key) ?? givenId) : givenId
     const stored = reader.find(id)?.text
     const text = reader.deciding === null ? stored : this.#draftOf(key, id, stored, reader.deciding)
     const doubt = reader.doubtOf(id)

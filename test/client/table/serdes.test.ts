@@ -191,3 +191,33 @@ test(
   },
   { http: true },
 )
+
+test(
+  'a key is found in every form that its serde accepts, also by an instance that only reads',
+  async (t, { client, cluster }) => {
+    const registry = new SchemaRegistry({ url: cluster.brokers[0]?.http ?? '' })
+    const keyFields = [
+      { name: 'id', type: 'long' },
+      { name: 'bank', type: 'string', default: '' },
+    ]
+    const formats: Record<string, () => Serde<unknown>> = {
+      avro: () => avro(registry, JSON.stringify({ type: 'record', name: 'Key', fields: keyFields })),
+      protobuf: () => protobuf(registry, 'syntax = "proto3"; message Key { int64 id = 1; string bank = 2; }'),
+    }
+    for (const [topic, serdeOf] of Object.entries(formats)) {
+      const open = () =>
+        client.typed({ [topic]: { key: serdeOf(), value: json<number>() } }).table(topic, { partitions: 1 })
+      await using writer = await open()
+      await writer.put({ id: 5n }, 100)
+      await using reader = await open()
+      for (const table of [writer, reader]) {
+        const found = [{ id: 5n }, { id: 5 }, { id: 5, bank: '' }, { id: 6 }, 'invalid'].map((key) =>
+          table.get(key),
+        )
+        t.strictSame(found, [100, 100, 100, undefined, undefined], topic)
+      }
+      t.equal(await writer.update({ id: 6 }, () => writer.get({ id: 5n }) ?? 0), 100)
+    }
+  },
+  { http: true },
+)
