@@ -5,6 +5,7 @@ import { basename, join } from 'node:path'
 import { root } from '../../runner/tiers.ts'
 import type { Block } from './manual.ts'
 import type { EntryPoints } from './type-breaks.ts'
+import { withUpgradeSteps } from './upgrade-steps.ts'
 
 /** What the fragments of the manual take from the text around them. */
 const context = `
@@ -18,7 +19,7 @@ declare const simulate: typeof import('lograft/testing').simulate
 const doubles = 'doubles.ts'
 
 export function writePrograms(directory: string, checkout: string, blocks: readonly Block[]): void {
-  const write = (name: string, text: string) => writeFileSync(join(directory, name), text)
+  const write = (name: string, text: string) => writeFileSync(join(directory, name), withUpgradeSteps(text))
   symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'))
   write('package.json', '{ "type": "module" }')
   write('context.d.ts', context)
@@ -30,8 +31,7 @@ export function writePrograms(directory: string, checkout: string, blocks: reado
     ? readdirSync(examples, { recursive: true, encoding: 'utf8' })
     : []) {
     const path = join('examples', name)
-    if (name.endsWith('.mjs'))
-      write(path, readFileSync(join(directory, path), 'utf8').replaceAll('?.#', '.#'))
+    if (/\.m?js$/.test(name)) write(path, readFileSync(join(directory, path), 'utf8').replaceAll('?.#', '.#'))
   }
   // That file uses every export, also those that the manual does not show.
   const typeTests = readdirSync(join(checkout, 'test/types'))

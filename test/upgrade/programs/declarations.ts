@@ -5,8 +5,8 @@ import { root } from '../../runner/tiers.ts'
 import type { Release } from '../releases.ts'
 import { compareDeclarations, type EntryPoints } from './type-breaks.ts'
 
-/** Changes to the types of the previous release that affect no program of its manual. The changelog lists them. */
-const undocumented = new Set([
+/** Changes to the types of the previous release that the changelog lists. Only the last two affect programs of its manual. */
+const listedBreaks = new Set([
   ...'Done FoundOffset RecordPlace asKafkaError expectNone present refused throwFailures'
     .split(' ')
     .map((name) => `${name} of lograft/client is not exported`),
@@ -29,6 +29,8 @@ const undocumented = new Set([
   'File.prefetch is missing',
   'File.sendTo is missing',
   'SnapshotConsumerOptions.topicPattern is missing',
+  'TableSnapshotOptions.keepHistory has become required',
+  'TableSnapshotOptions.name has become required',
 ])
 
 export function testDeclarations(t: Test, { commit, directory, skip }: Release): void {
@@ -36,7 +38,7 @@ export function testDeclarations(t: Test, { commit, directory, skip }: Release):
     const { exports, breaks } = compareDeclarations(entryPointsOf(directory), entryPointsOf(root))
     t.ok(exports > 200, `${exports} exports are compared`)
     t.strictSame(
-      breaks.filter((one) => !undocumented.has(one)),
+      breaks.filter((one) => !listedBreaks.has(one)),
       [],
     )
   })

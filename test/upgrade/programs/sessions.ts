@@ -6,6 +6,7 @@ import { quote } from '../../docs/page-shell.ts'
 import { type Example, examplesOf } from '../../package/examples.ts'
 import type { Files } from '../../package/installed.ts'
 import { type Block, isProgram, type Page } from './manual.ts'
+import { withUpgradeSteps } from './upgrade-steps.ts'
 
 export interface Session {
   readonly title: string
@@ -214,7 +215,10 @@ function exampleSessions(checkout: string): Session[] {
   const names = existsSync(directory) ? readdirSync(directory).filter((name) => name.endsWith('.js')) : []
   return names.map((name) => ({
     title: `examples/${name}`,
-    files: { [name]: readFileSync(join(directory, name), 'utf8'), 'package.json': '{ "type": "module" }' },
+    files: {
+      [name]: withUpgradeSteps(readFileSync(join(directory, name), 'utf8')),
+      'package.json': '{ "type": "module" }',
+    },
     script: shell(`node ${name} > output; test -s output`),
     blocks: [],
   }))
