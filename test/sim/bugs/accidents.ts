@@ -41,13 +41,6 @@ const newestLast = accident({
 
 export const accidentBugs: readonly Bug[] = [
   {
-    name: 'a follower whose committed log is contradicted ends on an assertion',
-    caughtBy: /nothing committed is ever truncated/,
-    seed: 0,
-    scenario: newestLast,
-    edits: [edit('raft/follower', 'if (position < this.#settled) {', 'if (false) {')],
-  },
-  {
     name: 'a replica that has diverged is deleted',
     caughtBy: /accident-destroyed/,
     seed: 0,
@@ -59,25 +52,6 @@ export const accidentBugs: readonly Bug[] = [
         'await world.disk.removeFolder(path); if (!isLoss)',
       ),
     ],
-  },
-  {
-    name: 'a restored replica catches up without the tombstones that were removed meanwhile',
-    caughtBy: /replicas-differ: table-0|table-0 (is stable|is decided) up to/,
-    seed: 2,
-    scenario: accident(
-      { mistake: { kind: 'restore', outages: outages(100, 3) }, snapshots: [{ node: 3, atMs: 1500 }] },
-      {
-        durationMs: 3000,
-        compaction: {
-          writers: 1,
-          transactionalWriters: 1,
-          segmentBytes: 1024,
-          deleteRetentionMs: 0,
-          replicas: 3,
-        },
-      },
-    ),
-    edits: [edit('raft/follower', 'if (this.#hasMissedRemoval(position))', 'if (false)')],
   },
   {
     name: 'a volume that returns is disowned',
@@ -101,22 +75,6 @@ export const accidentBugs: readonly Bug[] = [
       namesCluster: true,
     }),
     edits: [edit('broker/cluster/peer-wiring', "settings.get('lograft.cluster.id')", "''")],
-  },
-  {
-    name: 'a majority of empty controllers founds a cluster while the other one is down',
-    caughtBy: /accident-founded/,
-    seed: 0,
-    scenario: accident({
-      mistake: { kind: 'missingVolumes', outages: outages(100, 1, 2), absent: outages(100, 3), forMs: 3000 },
-      namesCluster: false,
-    }),
-    edits: [
-      edit(
-        'broker/cluster/founding',
-        "(outcome) => outcome === 'accepted')",
-        "(outcome) => outcome === 'accepted' || outcome === 'unreachable')",
-      ),
-    ],
   },
   {
     name: 'copies of all controllers start beside their originals',

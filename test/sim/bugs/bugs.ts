@@ -1,4 +1,7 @@
-/** All planted bugs, and the plans that catch them within a few seeds. */
+/**
+ * All planted bugs, and the plans that catch them within a few seeds. There is one bug for each invariant that the
+ * simulation checks.
+ */
 import type { Fault } from '../faults.ts'
 import { noFeatures } from '../features.ts'
 import type { Plan } from '../plan.ts'

@@ -12,7 +12,7 @@ t.test('a bug is planted again when its code, its definition or its checker has 
   t.notOk(always.includes(edited))
   for (const path of [
     'src/io/deadline-disk.ts',
-    'test/sim/bugs/hung-disk.ts',
+    'test/sim/bugs/storage.ts',
     'test/sim/bugs/scenarios.ts',
     'test/sim/hung-disks.ts',
   ])

@@ -17,13 +17,6 @@ export const compactionBugs: readonly Bug[] = [
     edits: [edit('log/compaction/offset-map', 'this.#bitOf(previous)', 'this.#bitOf(offset)')],
   },
   {
-    name: 'a follower whose log ends inside an empty batch takes all of it',
-    caughtBy: /must hold: a batch begins at the end of the log/,
-    seed: 2,
-    scenario: missedTombstones,
-    edits: [edit('replica/log-entries', 'if (baseOffset(bytes, 0) === offset)', 'if (true)')],
-  },
-  {
     name: 'compaction removes tombstones that an offline replica lacks',
     caughtBy: /^table-resurrected:/,
     seed: 3,

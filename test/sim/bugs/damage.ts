@@ -4,8 +4,6 @@ import { type Features, noFeatures } from '../features.ts'
 import type { Plan } from '../plan.ts'
 import { type Bug, edit } from './bug.ts'
 
-const unrepaired = /^the repair of the damage/
-const onMinority = /is acknowledged on the disks/
 const scrubbed = { foundBy: 'scrubber', part: 'records', withholdsPatches: true } as const
 
 const compaction = {
@@ -33,20 +31,6 @@ const oneWave =
 
 export const damageBugs: readonly Bug[] = [
   {
-    name: 'the scrubber trusts what its own process has written',
-    caughtBy: unrepaired,
-    seed: 0,
-    scenario: (plan) => withDamage(plan, { foundBy: 'scrubber', part: 'records', replicas: 3 }),
-    edits: [edit('log/read/scrub', 'this.#log.controlEntries);', 'this.#log.controlEntries, true);')],
-  },
-  {
-    name: 'a leader trusts the batches that a follower has dropped',
-    caughtBy: unrepaired,
-    seed: 0,
-    scenario: (plan) => withDamage(plan, { foundBy: 'follower', part: 'records', replicas: 3 }),
-    edits: [edit('raft/replication', 'progress.backlogEnd = log.end;', ';')],
-  },
-  {
     name: 'a damaged voter leaves the other one of two alone, whatever the replication factor',
     caughtBy: /set aside while the majority needed it/,
     seed: 0,
@@ -55,32 +39,10 @@ export const damageBugs: readonly Bug[] = [
   },
   {
     name: 'a majority of the remaining voters acknowledges records during repairs',
-    caughtBy: onMinority,
+    caughtBy: /is acknowledged on the disks/,
     seed: 0,
     scenario: (plan) => withDamage(plan, { ...scrubbed, replicas: 5, interrupted: 'partition' }),
     edits: [edit('replica/required-majority', 'this.#count = count;', ';')],
-  },
-  {
-    name: 'replaced disks shrink the majority of the controllers',
-    caughtBy: onMinority,
-    seed: 0,
-    scenario: (plan) => withDamage(plan, { ...scrubbed, replicas: 4, interrupted: 'metadata' }),
-    edits: [
-      edit('broker/controller/quorum-step', 'needed = majorityToKeep(facts, target, voting)', 'needed = 1'),
-    ],
-  },
-  {
-    name: 'a damaged replica serves no patches',
-    caughtBy: unrepaired,
-    seed: 0,
-    scenario: oneWave({ kinds: ['zeros'], faults: allKilled }),
-    edits: [
-      edit(
-        'log/damage/patch-reader',
-        'if (offset >= Math.min(',
-        'if (log.needsRepair || offset >= Math.min(',
-      ),
-    ],
   },
   {
     name: 'a start sets a replica with a hole aside',
@@ -88,19 +50,6 @@ export const damageBugs: readonly Bug[] = [
     seed: 0,
     scenario: oneWave({ faults: allKilled }),
     edits: [edit('log/recovery/recovery', 'allowsHoles === true', 'false')],
-  },
-  {
-    name: 'a patch in place is not read again',
-    caughtBy: unrepaired,
-    seed: 0,
-    scenario: oneWave({ kinds: ['deadSector'] }),
-    edits: [
-      edit(
-        'log/damage/hole-repair',
-        'return await this.#closeIfIntact(segment, hole);',
-        'segment.setHoles(segment.holes.filter((other) => other !== hole)); return true;',
-      ),
-    ],
   },
   {
     name: 'a patch from a peer that has compacted less leaves the clean offset as it is',

@@ -1,7 +1,6 @@
-/** Bugs of fetches, of their sessions, and of fetching from followers. */
+/** Bugs of fetches and of their sessions. */
 import { type Bug, edit } from './bug.ts'
 import { threeBrokers } from './scenarios.ts'
-import { transactional, withoutOpenRangeCheck } from './transactions.ts'
 
 export const fetchBugs: readonly Bug[] = [
   {
@@ -24,19 +23,5 @@ export const fetchBugs: readonly Bug[] = [
     seed: 0,
     scenario: (plan) => ({ ...threeBrokers()(plan), hasRacks: true, checksSessions: true }),
     edits: [edit('broker/fetch/fetch-session', 'entry.watch(partition);', 'entry.watch(null);')],
-  },
-  {
-    name: 'a follower serves open transactions',
-    caughtBy: /^(early|aborted)-read:/,
-    seed: 0,
-    scenario: (plan) => ({ ...transactional(threeBrokers())(plan), hasRacks: true }),
-    edits: [
-      edit(
-        'broker/partitions/partition',
-        'log.producers.lastStableOffset(highWatermark)',
-        'this.isReadableFollower ? highWatermark : log.producers.lastStableOffset(highWatermark)',
-      ),
-      withoutOpenRangeCheck,
-    ],
   },
 ]

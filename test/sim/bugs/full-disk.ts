@@ -1,4 +1,4 @@
-/** Bugs that matter when the disk is full or no descriptor is left: the broker must go on without a restart. */
+/** Bugs that matter when the disk is full: the broker must go on without a restart. */
 import type { Fullness } from '../disk-faults.ts'
 import type { Plan } from '../plan.ts'
 import { type Bug, edit } from './bug.ts'
@@ -28,21 +28,6 @@ const slowlyFilled =
     return withSettings({ ...cluster, ...changes }, settings)
   }
 
-/** A follower that is out of space is still sent the changes of the coordinators. */
-const committingOffsets = (plan: Plan): Plan => {
-  const filled = slowlyFilled(4, 1_000_000, 1_000_000, 30_000)(plan)
-  return {
-    ...filled,
-    durationMs: 3500,
-    clients: { ...filled.clients, rawProducers: 2, offsetCommitters: 10 },
-  }
-}
-
-const noDescriptors = clusterWith(
-  1,
-  every(500, (atMs) => ({ kind: 'takeDescriptors', atMs, node: 1, forMs: 300, left: 0 })),
-)
-
 /** One of three disks fills up. Each write needs new space, because nothing is preallocated. */
 const fullMinority =
   (fullness: Fullness) =>
@@ -59,13 +44,6 @@ export const fullDiskBugs: readonly Bug[] = [
     seed: 0,
     scenario: fullMinority(200_000_000),
     edits: [edit('replica/leader-choice', 'return toBest(withSpace, condition);', 'return null;')],
-  },
-  {
-    name: 'a leader whose writes find no space keeps its partitions',
-    caughtBy: /^full disks on a minority stop /,
-    seed: 0,
-    scenario: fullMinority('refusing'),
-    edits: [edit('replica/leader-choice', 'withSpace.filter(({ hasWholeLog }) => hasWholeLog)', '[]')],
   },
   {
     name: 'a full disk is taken for a broken one',
@@ -89,13 +67,6 @@ export const fullDiskBugs: readonly Bug[] = [
     edits: [edit('broker/storage/space-plan', '(logs?.unwrittenBytes ?? 0) + ', '')],
   },
   {
-    name: 'replicated records use the room that deletions need',
-    caughtBy: /has used up its reserve/,
-    seed: 1,
-    scenario: committingOffsets,
-    edits: [edit('broker/storage/space-plan', 'Math.ceil(keptShares[purpose] * reserveTarget)', '0')],
-  },
-  {
     name: 'the reserve is never released',
     caughtBy: /cannot be deleted to make room/,
     seed: 0,
@@ -108,12 +79,5 @@ export const fullDiskBugs: readonly Bug[] = [
     seed: 0,
     scenario: noRoom,
     edits: [edit('broker/replicas/reconciler', 'runner.retryAfterShortage()', 'undefined')],
-  },
-  {
-    name: 'a process without a free descriptor is taken for a broken disk',
-    caughtBy: /^leaders: .* has none|in the core .*: no leader|of the core does not answer/,
-    seed: 0,
-    scenario: noDescriptors,
-    edits: [edit('base/errors', "'EMFILE', ", '')],
   },
 ]

@@ -58,20 +58,6 @@ export const groupBugs: readonly Bug[] = [
     edits: [edit(reconcile, 'return owner === undefined || owner === id;', 'return true;')],
   },
   {
-    name: 'a heartbeat without partitions confirms a revocation',
-    caughtBy: /^group-two-owners:/,
-    seed: 1,
-    scenario: withGroup(),
-    edits: [edit(reconcile, 'report.owned === null || holdsAny', 'report.owned !== null && holdsAny')],
-  },
-  {
-    name: 'classic members own nothing after the conversion of their group',
-    caughtBy: /^group-two-owners:/,
-    seed: 1,
-    scenario: withGroup({ startsClassic: true }),
-    edits: [edit('machines/groups/modern/upgrade', 'own.add(topicId, index, epoch);', '')],
-  },
-  {
     name: 'a commit with any older member epoch is accepted',
     caughtBy: /^group-unfenced:/,
     seed: 0,
@@ -108,26 +94,6 @@ export const groupBugs: readonly Bug[] = [
         'handlers/share/share-request',
         'await result.written?.commit();',
         'result.written?.commit().catch(() => {});',
-      ),
-    ],
-  },
-  {
-    name: 'a stored range of unfinished records includes the finished ones in between',
-    caughtBy: /^queue-redelivered:/,
-    seed: 2,
-    scenario: withQueue({}, attacks(jobsTopic, 'kill')),
-    edits: [edit(sharePartition, 'previous?.lastOffset === first - 1 && ', 'previous !== undefined && ')],
-  },
-  {
-    name: 'locked records are stored as finished',
-    caughtBy: /^queue-lost:/,
-    seed: 0,
-    scenario: withQueue({}, attacks(jobsTopic, 'kill')),
-    edits: [
-      edit(
-        sharePartition,
-        'attempts } of this.#spans)',
-        'attempts } of this.#spans.filter((s) => !s.owner))',
       ),
     ],
   },

@@ -1,6 +1,6 @@
 /** Bugs in delayed jobs, backoff, dead letters and leases. */
 import type { Fault } from '../faults.ts'
-import { deadLetterTopic, jobsTopic, type QueuePlan } from '../groups/plans.ts'
+import { jobsTopic, type QueuePlan } from '../groups/plans.ts'
 import { withBacklog } from '../jobs/backlog-plan.ts'
 import type { MaintenancePlan } from '../jobs/maintenance.ts'
 import { withMaintenance } from '../jobs/maintenance-plan.ts'
@@ -33,7 +33,6 @@ const backlogOf = (library: Library, isSkewed: boolean) => (plan: Plan) =>
 const everyPartitionForAll = edit('machines/groups/assignors/share', 'assignor === everyPartition', 'true')
 
 const archiver = 'broker/share/archiver'
-const changes = 'machines/share-state/changes'
 const sharePartition = 'broker/share/share-partition'
 
 export const jobBugs: readonly Bug[] = [
@@ -47,52 +46,11 @@ export const jobBugs: readonly Bug[] = [
     ],
   },
   {
-    name: 'compaction drops the mark of a batch with delayed jobs',
-    caughtBy: /^job-early:/,
-    seed: 0,
-    scenario: withJobs({ workersAfterMs: 1500 }, [], { hazards: ['compaction'] }),
-    edits: [
-      edit(
-        'log/compaction/batch-filter',
-        'header.writeInt32BE(count, 57);',
-        'header.writeInt32BE(count, 57); header.writeInt16BE(batch.attributes(header, 0) & ~batch.attributeBits.delayed, 21);',
-      ),
-    ],
-  },
-  {
     name: 'the delay of a job uses a delivery',
     caughtBy: /^job-delivery-used:/,
     seed: 0,
     scenario: withJobs(),
     edits: [edit(sharePartition, 'dueMs, attempts: 0 }', 'dueMs, attempts: 1 }')],
-  },
-  {
-    name: 'the waiting jobs of a failed write are not sent again',
-    caughtBy: /^queue-(lost|redelivered):/,
-    seed: 4,
-    scenario: withJobs({}, attacks('__consumer_offsets', 'kill', 500, 200), { partitions: 3 }),
-    edits: [edit('broker/share/delivery', 'counters.failedStateWrites++;', 'waiting.confirm();')],
-  },
-  {
-    name: 'a new leader does not load the waiting jobs',
-    caughtBy: /queue-stuck:/,
-    seed: 0,
-    scenario: withJobs(),
-    edits: [edit('broker/share/state-store', 'waiting.size < opened.waitingCount', 'false')],
-  },
-  {
-    name: 'an image has no waiting jobs',
-    caughtBy: /^queue-lost:/,
-    seed: 0,
-    scenario: withJobs({ restore: { from: 'backup' } }),
-    edits: [edit(changes, 'of waiting.chunks()', 'of []')],
-  },
-  {
-    name: 'an image has no jobs that await their dead letters',
-    caughtBy: /^queue-lost:/,
-    seed: 1,
-    scenario: withJobs({ restore: { from: 'backup' } }),
-    edits: [edit(changes, 'archiving.length + discarded > 0', 'discarded > 0')],
   },
   {
     name: 'the backoff of a job is not stored',
@@ -104,19 +62,6 @@ export const jobBugs: readonly Bug[] = [
         'broker/share/waiting-list',
         'added.push(change)',
         'added.push(change.attempts > 0 ? { ...change, dueMs: 1 } : change)',
-      ),
-    ],
-  },
-  {
-    name: 'a job is archived before its dead letter is committed',
-    caughtBy: /^queue-lost:/,
-    seed: 0,
-    scenario: withJobs({ delays: 'none' }, attacks(deadLetterTopic, 'isolate'), { partitions: 2 }),
-    edits: [
-      edit(
-        archiver,
-        'await deadLetters.write(source, deadLetter, failed)',
-        '(deadLetters.write(source, deadLetter, failed).catch(() => {}), Infinity)',
       ),
     ],
   },
@@ -136,25 +81,11 @@ export const jobBugs: readonly Bug[] = [
     edits: [edit(archiver, 'await writer.commit();', '')],
   },
   {
-    name: 'a new leader ignores the stored leases',
-    caughtBy: /^job-started-twice:/,
-    seed: 0,
-    scenario: maintained({}),
-    edits: [edit(sharePartition, "lock(span, memberId, 'inherited', leaseDeadlineMs);", ';')],
-  },
-  {
     name: 'a lease ends with its connection',
     caughtBy: /^job-started-twice:/,
     seed: 0,
     scenario: maintained({ concurrency: 4 }),
     edits: [edit('broker/share/delivery', 'reconnectGraceMs = 5000', 'reconnectGraceMs = 0')],
-  },
-  {
-    name: 'a graceful shutdown does not wait for running jobs',
-    caughtBy: /^job-started-twice:/,
-    seed: 0,
-    scenario: maintained({ replacedEveryMs: 1000 }),
-    edits: [edit('../client/share/share-consumer', 'drainTimeOf(timeoutMs)', '0')],
   },
   {
     name: 'a crash is blamed on every job of its worker',

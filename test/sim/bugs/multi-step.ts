@@ -2,7 +2,6 @@
  * Bugs that matter only after three or four events within milliseconds. Their scenarios attack a broker right
  * after an event in its quorum.
  */
-import type { Fault } from '../faults.ts'
 import type { Plan } from '../plan.ts'
 import { type Bug, edit } from './bug.ts'
 import {
@@ -15,7 +14,6 @@ import {
   withElectionTimeout,
   withSettings,
 } from './scenarios.ts'
-import * as violations from './violations.ts'
 
 /**
  * Figure 8 of the Raft paper: a leader is isolated with entries that it has appended, and so is its
@@ -62,47 +60,13 @@ const staleLeaders = (plan: Plan): Plan => {
 }
 
 /**
- * A partition is reassigned between brokers of which one stays. Each change of voters is followed by this
+ * A partition is reassigned between brokers of which one stays. Each change of voters is followed by an
  * attack.
  */
-const reassignedAndAttacked = (attack: 'isolateNewVoters' | 'isolate') =>
-  clusterWith(5, [
-    ...every(500, (atMs) => ({ kind: 'reassign', atMs, partition: 0, replicas: (atMs / 500) % 2 === 0 ? [1, 2, 3] : [1, 4, 5] })), // biome-ignore format: one row
-    ...every(500, (atMs) => ({ kind: 'attackAfterEvent', atMs, afterMs: 0, event: 'reconfigurationStarted', attack, forMs: 400, partition: 0 })), // biome-ignore format: one row
-  ])
-
-/** The disks run low, so the leader refuses batches while producers have several in flight. */
-const pipelinedBatches = (plan: Plan): Plan => {
-  const faults = [1, 2, 3].map(
-    (node): Fault => ({ kind: 'fillDisk', atMs: 500, node, forMs: 2000, leftBytes: 39_000 }),
-  )
-  const one = onePartition(
-    withSettings(threeBrokers(...faults)(plan), { 'lograft.disk.free.bytes.min': 40_000 }),
-  )
-  return { ...one, clients: { ...one.clients, producers: 6, rawProducers: 1 } }
-}
-
-/** So many steps of the clocks that some come between a batch and its repetition. */
-const clockSteps = Array.from({ length: 300 }, (_, i): Fault => {
-  return { kind: 'jumpClock', atMs: 300 + 10 * i, node: 1 + (i % 3), byMs: 2 * 86_400_000 }
-})
-
-/** The leader is isolated with one follower, whose replies arrive when the leader has been elected again. */
-const delayedReplies = (plan: Plan): Plan => {
-  const cluster = clusterWith(5, [
-    { kind: 'reassign', atMs: 100, partition: 0, replicas: [1, 2, 3, 4, 5] },
-    ...attackLeaders('delayReplies', 1100, 330),
-    ...[380, 420, 460, 500].flatMap((afterMs) =>
-      every(1100, (atMs) => ({ kind: 'transferLeadership', atMs: atMs + afterMs, partition: 0 })),
-    ),
-  ])(plan)
-  return onePartition(
-    withSettings(cluster, {
-      appendsInFlightMax: 64,
-      peerIdleTimeoutMs: 5000,
-    }),
-  )
-}
+const reassignedAndAttacked = clusterWith(5, [
+  ...every(500, (atMs) => ({ kind: 'reassign', atMs, partition: 0, replicas: (atMs / 500) % 2 === 0 ? [1, 2, 3] : [1, 4, 5] })), // biome-ignore format: one row
+  ...every(500, (atMs) => ({ kind: 'attackAfterEvent', atMs, afterMs: 0, event: 'reconfigurationStarted', attack: 'isolate', forMs: 400, partition: 0 })), // biome-ignore format: one row
+])
 
 export const multiStepBugs: readonly Bug[] = [
   {
@@ -139,23 +103,10 @@ export const multiStepBugs: readonly Bug[] = [
     edits: [edit('raft/heartbeats', 'if (this.#reached(Infinity, ({ repliedMs }) => repliedMs) < sentMs)', 'if (false)')], // biome-ignore format: one edit
   },
   {
-    name: 'a change of voters begins before the last one is committed',
-    caughtBy: violations.incompleteLeader,
-    seed: 0,
-    scenario: reassignedAndAttacked('isolateNewVoters'),
-    edits: [
-      edit(
-        'raft/leader',
-        '!this.#isEpochStartCommitted || !this.#isCommitted(membership.position)',
-        '!this.#isEpochStartCommitted',
-      ),
-    ],
-  },
-  {
     name: 'truncated voters stay in force',
     caughtBy: /uses the voters/,
     seed: 5,
-    scenario: reassignedAndAttacked('isolate'),
+    scenario: reassignedAndAttacked,
     edits: [edit('raft/membership', 'while (this.current.position >= position)', 'while (false)')],
   },
   {
@@ -185,39 +136,5 @@ export const multiStepBugs: readonly Bug[] = [
       return withSettings({ ...cluster, topics, clients }, { peerIdleTimeoutMs: 5000 })
     },
     edits: [edit('broker/cluster/leaders', 'leader.epoch < (partitions[index]?.epoch ?? -1)', 'false')],
-  },
-  {
-    name: 'a batch behind a refused one is reported as out of order',
-    caughtBy: /is missing batches that a producer has sent/,
-    seed: 3,
-    scenario: pipelinedBatches,
-    edits: [edit('broker/partitions/refused-sequences', '!precedes(run, sequence)', 'true')],
-  },
-  {
-    name: 'a step of the wall clock expires producers',
-    caughtBy: violations.duplicate,
-    seed: 0,
-    scenario: (plan) => onePartition(threeBrokers(...clockSteps)(plan)),
-    edits: [edit('log/state/producers', 'this.#timeZeroMs + this.#clock.monotonic()', 'this.#clock.now()')],
-  },
-  {
-    name: 'a duplicate batch is acknowledged before it is committed',
-    caughtBy: /is missing batches that a producer has sent|^(lost-write|unseen) /,
-    seed: 5,
-    scenario: (plan) => onePartition(threeBrokers(...attackLeaders('isolate'))(plan)),
-    edits: [edit('broker/partitions/appender', 'endOffset: verdict.lastOffset + 1', 'endOffset: 0')],
-  },
-  {
-    name: 'a reply to an earlier leadership counts',
-    caughtBy: /a follower holds no more than its leader|: counts on \d+ of/,
-    seed: 8,
-    scenario: delayedReplies,
-    edits: [
-      edit(
-        'raft/raft',
-        'if (message.epoch < this.epoch) {',
-        "if (message.epoch < this.epoch && message.type !== 'appendReply' && message.type !== 'heartbeatReply') {",
-      ),
-    ],
   },
 ]

@@ -136,15 +136,6 @@ export const frequentImages = (plan: Plan): Plan => {
   return withSettings(threeBrokers(...kills)(plan), { imageChangesMax: 5 })
 }
 
-/** A partition is reassigned to and fro, while new leaders are isolated. */
-export const reassignments = clusterWith(5, [
-  ...every(300, (atMs) => {
-    const replicas = (atMs / 300) % 2 === 0 ? [1, 2, 3] : [4, 5, 1]
-    return { kind: 'reassign', atMs, partition: 0, replicas }
-  }),
-  ...attackNewLeaders('isolate', 400, 20),
-])
-
 /** Adds writers of a compacted topic whose logs are cleaned all the time, and removes most other clients. */
 export const compacting =
   (scenario: (plan: Plan) => Plan, changes: Partial<CompactionPlan> = {}) =>
@@ -174,14 +165,12 @@ const returningReplicas = (writers: Pick<CompactionPlan, 'writers' | 'transactio
   return compacting(cluster, { deleteRetentionMs: 20, ...writers })
 }
 
-/** A replica that misses a tombstone is caught by /^table-resurrected:/. */
 export const missedTombstones = returningReplicas({ writers: 1, transactionalWriters: 0 })
-/** A replica that misses a marker is caught by /^table-(aborted|lost):|is stable up to/. */
 export const missedMarkers = returningReplicas({ writers: 0, transactionalWriters: 5 })
 
 /**
  * Broker 2 loses files of all its replicas, of which broker 3 has missed the last records, and returns while broker
- * 1 is down. A replica that votes all the same is caught by `violations.lostAtRestart`.
+ * 1 is down.
  */
 export const lostFiles = (files: RemovedFiles) =>
   threeBrokers(

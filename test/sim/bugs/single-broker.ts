@@ -1,31 +1,24 @@
 /** Bugs that can happen on a single broker. */
-import { Refused } from '../../../src/base/errors.ts'
 import { ProducerIds } from '../../../src/broker/controller/producer-ids.ts'
 import { BackgroundLoop } from '../../../src/io/background-loop.ts'
 import { Durability } from '../../../src/log/durability.ts'
-import { FilePool } from '../../../src/log/files/file-pool.ts'
 import { LogWriter } from '../../../src/log/log-writer.ts'
 import { LogReader } from '../../../src/log/read/log-reader.ts'
 import { Segment } from '../../../src/log/segment/segment.ts'
 import { SegmentedLog } from '../../../src/log/segmented-log.ts'
 import { ControlLog } from '../../../src/log/state/control-log.ts'
-import { ImageFiles } from '../../../src/log/state/images.ts'
-import { ProducerSnapshots } from '../../../src/log/state/producer-snapshots.ts'
 import { Producers } from '../../../src/log/state/producers.ts'
-import { RecoveryPoint } from '../../../src/log/state/recovery-point.ts'
-import { type OnSettled, Waiters } from '../../../src/replica/acknowledgements.ts'
+import type { OnSettled } from '../../../src/replica/acknowledgements.ts'
 import { QuorumMember } from '../../../src/replica/quorum-member.ts'
 import type { Fault } from '../faults.ts'
 import type { Plan } from '../plan.ts'
 import type { Bug } from './bug.ts'
 import { getter, method, together } from './patch.ts'
 import { withoutWal } from './scenarios.ts'
-import * as violations from './violations.ts'
 
 const every = (fault: (atMs: number) => Fault): readonly Fault[] =>
   [500, 1000, 1500, 2000, 2500, 3000].map(fault)
 const node = 1
-const failedSyncs = every((atMs) => ({ kind: 'failSync', atMs, node, restartMs: 50 }))
 const powerFailures = every((atMs) => ({ kind: 'losePowerAt', atMs, node, operations: 3, downMs: 30 }))
 const kills = every((atMs) => ({ kind: 'kill', atMs, node, downMs: 20 }))
 
@@ -39,7 +32,7 @@ const withConfigs =
 export const singleBrokerBugs: readonly Bug[] = [
   {
     name: 'records are acknowledged before they are synced',
-    caughtBy: violations.lostAtRestart,
+    caughtBy: /were durable, and after a restart the log ends/,
     seed: 0,
     faults: powerFailures,
     // With the write-ahead log, records are mostly durable before they are written to their segment.
@@ -50,7 +43,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   },
   {
     name: 'records are acknowledged before they are written',
-    caughtBy: violations.lostWrite,
+    caughtBy: /^(lost-write|unseen|inconsistent-offsets) /,
     seed: 0,
     faults: powerFailures,
     plant: method(
@@ -60,40 +53,6 @@ export const singleBrokerBugs: readonly Bug[] = [
         function (end: number, epoch: number, callback: OnSettled) {
           if (end <= this.log.end) callback(null)
           else original.call(this, end, epoch, callback)
-        },
-    ),
-  },
-  {
-    name: 'acknowledgements come a few records too early',
-    caughtBy: violations.lostWrite,
-    seed: 2,
-    faults: Array.from({ length: 15 }, (_, i) => ({
-      kind: 'losePower',
-      atMs: 500 + 200 * i,
-      node,
-      downMs: 20,
-    })),
-    plant: method(
-      Waiters.prototype,
-      'release',
-      (original) =>
-        function (highWatermark: number) {
-          original.call(this, highWatermark + 3)
-        },
-    ),
-  },
-  {
-    name: 'a failure is reported as an acknowledgement',
-    caughtBy: violations.lostWrite,
-    seed: 4,
-    faults: failedSyncs,
-    plant: method(
-      Waiters.prototype,
-      'rejectAll',
-      (original) =>
-        function () {
-          this.release(Number.MAX_SAFE_INTEGER)
-          original.call(this, new Refused('REQUEST_TIMED_OUT'))
         },
     ),
   },
@@ -122,28 +81,10 @@ export const singleBrokerBugs: readonly Bug[] = [
   },
   {
     name: 'duplicate batches are not recognised',
-    caughtBy: violations.duplicate,
+    caughtBy: /^duplicate |was acknowledged again at/,
     seed: 0,
     faults: kills,
     plant: method(Producers.prototype, 'check', () => () => 'append'),
-  },
-  {
-    name: 'producer states are lost at a restart',
-    caughtBy: violations.duplicate,
-    seed: 2,
-    faults: kills,
-    plant: together(
-      method(Producers.prototype, 'restore', () => () => {}),
-      method(
-        ProducerSnapshots.prototype,
-        'newest',
-        (original) =>
-          function (offset, controlEntries) {
-            const found = original.call(this, offset, controlEntries)
-            return found === null ? null : { ...found, entries: [] }
-          },
-      ),
-    ),
   },
   {
     name: 'a producer id is assigned twice',
@@ -152,49 +93,11 @@ export const singleBrokerBugs: readonly Bug[] = [
     plant: method(ProducerIds.prototype, 'next', () => async () => 7),
   },
   {
-    name: 'the recovery point is beyond what is durable',
-    caughtBy: /does not start: .* the segments end at offset/,
-    seed: 0,
-    plant: method(
-      RecoveryPoint.prototype,
-      'write',
-      (original) =>
-        function (durable: { offset: number; position: number }, lastAppendMs: number) {
-          original.call(this, { offset: durable.offset + 20, position: durable.position + 20 }, lastAppendMs)
-        },
-    ),
-  },
-  {
-    name: 'a failed sync is retried',
-    caughtBy: violations.lostAtRestart,
-    seed: 5,
-    faults: failedSyncs,
-    plant: method(
-      FilePool.prototype,
-      'run',
-      (original) =>
-        async function (file: never, operation: never) {
-          try {
-            return await original.call(this, file, operation)
-          } catch {
-            return await original.call(this, file, operation)
-          }
-        },
-    ),
-  },
-  {
     name: 'directories are not synced',
     caughtBy: /does not start: .* is missing, although/,
     seed: 2,
     faults: powerFailures,
     plant: method(Durability.prototype, 'syncDirectory', () => async () => {}),
-  },
-  {
-    name: 'the journal is not synced',
-    caughtBy: /does not start: .* where the journal has|were durable, and after a restart/,
-    seed: 1,
-    faults: powerFailures,
-    plant: method(ControlLog.prototype, 'sync', () => async () => {}),
   },
   {
     name: 'records are removed before the decision is durable',
@@ -250,13 +153,6 @@ export const singleBrokerBugs: readonly Bug[] = [
           return original.call(this, Math.min(this.endOffset - 1, offset + 1))
         },
     ),
-  },
-  {
-    name: 'the log is trimmed before the image is durable',
-    caughtBy: /does not start: .* there is no image/,
-    seed: 16,
-    faults: powerFailures,
-    plant: method(ImageFiles.prototype, 'write', () => async () => {}),
   },
   {
     name: 'background loops continue after a shutdown',

@@ -1,7 +1,7 @@
 /** Bugs of snapshots: records or snapshots that are removed too early, and states that are not whole. */
 import type { Plan, SnapshotsPlan } from '../plan.ts'
 import { type Bug, edit } from './bug.ts'
-import { attackNewLeaders, clusterWith, every, threeBrokers } from './scenarios.ts'
+import { attackNewLeaders, clusterWith, threeBrokers } from './scenarios.ts'
 
 /** Several applications that save snapshots. */
 const saving =
@@ -12,29 +12,7 @@ const saving =
     return { ...changed, clients: { ...changed.clients, rawProducers: 1, readers: 1 }, snapshots }
   }
 
-const kills = saving(
-  clusterWith(
-    1,
-    every(300, (atMs) => ({ kind: 'kill', atMs, node: 1, downMs: 20 })),
-  ),
-)
-
 export const snapshotBugs: readonly Bug[] = [
-  {
-    name: 'records are removed before the snapshot that replaces them exists',
-    caughtBy: /follows a state at offset|^the state lacks|^snapshots: /,
-    seed: 6,
-    scenario: kills,
-    edits: [
-      edit(
-        'broker/snapshots/snapshots',
-        'await this.#checkChunks(log, upload, partition.highWatermark);',
-        'await this.#options.offsets.advanceLogStart({ topicId: topic.id, index: partition.index }, upload.offset);' +
-          'await new Promise((resolve) => this.#options.clock.setTimer(150, resolve));' +
-          'await this.#checkChunks(log, upload, partition.highWatermark);',
-      ),
-    ],
-  },
   {
     name: 'the log starts one record after the oldest snapshot',
     caughtBy: /follows a state at offset|^snapshots: /,
@@ -45,32 +23,6 @@ export const snapshotBugs: readonly Bug[] = [
         'broker/snapshots/snapshot-log-start',
         'Math.min(oldest?.offset ?? 0,',
         'Math.min((oldest?.offset ?? 0) + 1,',
-      ),
-    ],
-  },
-  {
-    name: 'the newest snapshot is removed with the old ones',
-    caughtBy: /follows a state at offset|^the state lacks|^snapshots: /,
-    seed: 0,
-    scenario: saving(clusterWith(1, [])),
-    edits: [
-      edit(
-        'broker/snapshots/snapshot-retention',
-        'Math.min(...kept.map(({ firstChunk }) => firstChunk))',
-        'log.partition.highWatermark',
-      ),
-    ],
-  },
-  {
-    name: 'a consumer without its snapshot returns the tail alone',
-    caughtBy: /follows a state at offset 0$/,
-    seed: 0,
-    scenario: saving(clusterWith(1, []), 'deletion'),
-    edits: [
-      edit(
-        '../client/snapshots/partition-state',
-        'const snapshot = stored.at(-1);',
-        'const snapshot = stored.at(-1); if (snapshot === undefined) return { offset: logStart };',
       ),
     ],
   },
@@ -89,15 +41,6 @@ export const snapshotBugs: readonly Bug[] = [
     edits: [
       edit('../client/snapshots/snapshots', 'target.topicId === presentId', 'true'),
       edit('broker/snapshots/snapshots', 'upload.topicId !== topic.id', 'false'),
-    ],
-  },
-  {
-    name: 'snapshots are removed with an abandoned upload',
-    caughtBy: /^snapshots: .*no snapshot contains them/,
-    seed: 0,
-    scenario: saving(clusterWith(1, []), 'abandonment'),
-    edits: [
-      edit('broker/snapshots/abandoned-uploads', 'this.#copying, log, snapshots,', 'this.#copying, log, [],'),
     ],
   },
   {

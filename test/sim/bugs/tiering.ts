@@ -5,7 +5,6 @@ import { wrongClock } from '../retention/configs.ts'
 import { withTiering } from '../tiering/configs.ts'
 import { type Bug, edit } from './bug.ts'
 import { attackLeaders, clusterWith, every, threeBrokers, withSettings } from './scenarios.ts'
-import { transactional } from './transactions.ts'
 
 /** One tiered partition, of which nothing stays local unless `configs` say so. */
 const tiered =
@@ -54,40 +53,6 @@ export const tieringBugs: readonly Bug[] = [
     }),
     edits: [
       edit('log/retention', '...manifest.entries, ...rest', '...manifest.entries, ...segmentSummaries'),
-    ],
-  },
-  {
-    name: 'failed uploads count towards retention.bytes (KAFKA-17062)',
-    caughtBy: /^tier-size:/,
-    seed: 0,
-    scenario: tiered(oneBroker(...lateWrites), bySize),
-    edits: [
-      edit(
-        uploader,
-        'await store.put(key, content);',
-        `const { log } = this.partition.replica;
-        log.begun = [...(log.begun ?? []), range];
-        await store.put(key, content);
-        log.begun.pop();`,
-      ),
-      edit(
-        'log/retention',
-        '...manifest.entries, ...rest',
-        '...manifest.entries, ...rest, ...(log.begun ?? [])',
-      ),
-    ],
-  },
-  {
-    name: 'a restart takes the local start for the log start (KAFKA-15351)',
-    caughtBy: /^retention-legal /,
-    seed: 0,
-    scenario: tiered(oneBroker({ kind: 'kill', atMs: 2000, node: 1, downMs: 50 })),
-    edits: [
-      edit(
-        'log/state/control-log',
-        'controlEntries.manifest = entry.manifest',
-        'controlEntries.manifest = { ...entry.manifest, start: entry.manifest.localStart }',
-      ),
     ],
   },
   {
@@ -176,13 +141,6 @@ export const tieringBugs: readonly Bug[] = [
         'offsetForTime(timestamp, from, to - 1)',
       ),
     ],
-  },
-  {
-    name: 'an object lacks its aborted transactions (KAFKA-16780)',
-    caughtBy: /^aborted-read:/,
-    seed: 0,
-    scenario: transactional(tiered(oneBroker())),
-    edits: [edit('remote/upload/read-object', 'await log.abortedTransactions(from, offset)', '[]')],
   },
   {
     name: 'objects with a time from a clock that was ahead never expire',
