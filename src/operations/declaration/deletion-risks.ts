@@ -17,13 +17,7 @@ import {
   undoMsOf,
 } from '../retention/preview.ts'
 import { forecastsOf, kindRisks, previewWarnings, queueLimitWarnings } from '../retention/warnings.ts'
-import {
-  canonicalValue,
-  defaultAfter,
-  hasPolicy,
-  isSame,
-  type TopicDifference,
-} from './topic-difference.ts'
+import { canonicalValue, defaultAfter, hasPolicy, isSame, type TopicDifference } from './topic-difference.ts'
 import type { TopicState } from './topic-states.ts'
 
 /**

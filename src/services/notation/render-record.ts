@@ -2,9 +2,10 @@
  * Writes stored records as JSON. What cannot be decoded as requested is written as text, so that one odd record hides
  * no others.
  */
-import { stripVTControlCharacters } from 'node:util'
+
 import { isUtf8 } from 'node:buffer'
 import { StringDecoder } from 'node:string_decoder'
+import { stripVTControlCharacters } from 'node:util'
 import { deadLetterErrorOf, deadLetterOf, framingOf, hasOnlyHeaders } from '../../../client/internal.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { RecordView } from '../../records/records.ts'
@@ -225,8 +226,15 @@ function searchable(bytes: Buffer | null, encoding: ReadEncoding): Searchable | 
   if (encoding === 'base64' || encoding === 'hex' || encoding === 'integer') return decoded(bytes, encoding)
   const text = bytes.toString()
   // Such bytes are shown as base64, but may hold text, such as a line of a log with color codes.
-  if (encoding === 'auto' && (controlCharacter.test(text) || !isUtf8(bytes)) && decoded(bytes, encoding).encoding === 'base64')
-    return { encoding: 'text', text: [text, stripVTControlCharacters(text), bytes.toString('base64')].join('\n') }
+  if (
+    encoding === 'auto' &&
+    (controlCharacter.test(text) || !isUtf8(bytes)) &&
+    decoded(bytes, encoding).encoding === 'base64'
+  )
+    return {
+      encoding: 'text',
+      text: [text, stripVTControlCharacters(text), bytes.toString('base64')].join('\n'),
+    }
   const isJson = encoding === 'json' || (encoding === 'auto' && startOfJson.test(text))
   const part = { encoding: isJson ? 'json' : 'text', text } as const
   if ((encoding !== 'json' && encoding !== 'auto') || !text.includes('\\')) return part

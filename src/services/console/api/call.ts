@@ -56,6 +56,9 @@ export async function call<R extends HttpRoute>(
   return JSON.parse((await callForText(route, sent, signal)) || 'null')
 }
 
+/** For a detail that a dialog can do without. */
+export const orUnknown = <T>(response: Promise<T>): Promise<T | null> => response.catch(() => null)
+
 export function useRoute<R extends HttpRoute>(
   route: R,
   sent: RequestTo<R>,

@@ -58,5 +58,12 @@ export async function request(
     unauthorized.dispatchEvent(new Event('response'))
   const problem = await response.json().catch(() => null)
   const reason = problem?.detail ?? problem?.message ?? `The response has status ${response.status}.`
-  throw new ApiError(response.status, reason, problem?.warning)
+  throw new ApiError(response.status, withFieldInWords(reason), problem?.warning)
 }
+
+/** The API names an invalid field by its path, such as `body/replicationFactor`, which no form shows. */
+const withFieldInWords = (reason: string): string =>
+  reason.replace(
+    /^(?:body|params|querystring)\/(?:\S*\/)?(\S+)/,
+    (_, field: string) => `The ${field.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`)}`,
+  )

@@ -84,13 +84,14 @@ export interface Action {
   readonly isBusy: boolean
   readonly error: ApiError | null
   /** Starts `work`, unless earlier work is still running. */
-  readonly run: (work: () => Promise<void>) => void
+  readonly run: (work: () => Promise<unknown>) => void
+  readonly clearError: () => void
 }
 
 /** The state of a request that the user starts. */
 export function useAction(): Action {
   const [state, setState] = useState({ isBusy: false, error: null as ApiError | null })
-  const run = (work: () => Promise<void>): void => {
+  const run = (work: () => Promise<unknown>): void => {
     if (state.isBusy) return
     setState({ isBusy: true, error: null })
     work().then(
@@ -98,5 +99,6 @@ export function useAction(): Action {
       (error) => setState({ isBusy: false, error: asApiError(error) }),
     )
   }
-  return { ...state, run }
+  const clearError = (): void => setState((before) => ({ ...before, error: null }))
+  return { ...state, run, clearError }
 }

@@ -15,6 +15,10 @@ export const isKnown = (value: MaybeNumber): value is number => typeof value ===
 export const sum = (values: readonly MaybeNumber[]): number =>
   values.filter(isKnown).reduce((total, value) => total + value, 0)
 
+/** The total is unknown if any part is, because a partial sum would look exact and be wrong. */
+export const totalOf = (values: readonly MaybeNumber[]): number | null =>
+  values.every(isKnown) ? sum(values) : null
+
 export const formatCount = (count: MaybeNumber): string =>
   isKnown(count) ? integers.format(count) : unknownValue
 

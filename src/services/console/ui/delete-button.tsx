@@ -3,44 +3,63 @@ import { useState } from 'preact/hooks'
 import type { HttpRoute } from '../api/rights.ts'
 import { DialogButton, FormDialog } from './dialog.tsx'
 import { TextField } from './fields.tsx'
+import { Fresh, type FreshState } from './fresh.tsx'
 
 interface DeleteProps {
   /** What is deleted: 'topic'. */
   readonly kind: string
-  /** For a deletion that destroys records: the user has to type this. */
-  readonly typedName?: string
+  /** For a deletion that destroys records or locks the user out: the user has to type this. */
+  readonly typedName?: string | undefined
+  /** Shown below the consequences. */
+  readonly details?: ComponentChildren
   readonly onDelete: () => Promise<void>
   /** The consequences. */
   readonly children: ComponentChildren
 }
 
-export function DeleteButton({
-  route,
-  isSmall,
-  ...props
-}: DeleteProps & { route: HttpRoute; isSmall?: boolean }) {
-  return (
-    <DialogButton
-      label={`Delete ${props.kind}`}
-      route={route}
-      icon="trash"
-      class={isSmall ? 'destructive small' : 'destructive'}
-    >
-      {(close) => <DeleteDialog {...props} onClose={close} />}
-    </DialogButton>
-  )
+interface DeleteButtonProps<State> extends FreshState<State>, Pick<DeleteProps, 'kind'> {
+  readonly onDelete: (state: State) => Promise<void>
+  readonly route: HttpRoute
+  /** In a row of a table, the name tells the buttons apart for screen readers. */
+  readonly rowName?: string
+  readonly isSmall?: boolean
+  readonly typedName?: (state: State) => string | undefined
+  /** The consequences. */
+  readonly children: (state: State) => ComponentChildren
 }
 
-/** For a row of a table, whose `name` tells the buttons apart for screen readers. */
-export function DeleteRowButton({ route, name, ...props }: DeleteProps & { route: HttpRoute; name: string }) {
+export function DeleteButton<State extends object>(props: DeleteButtonProps<State>) {
+  const {
+    kind,
+    route,
+    rowName,
+    isSmall = rowName !== undefined,
+    typedName,
+    onDelete,
+    children,
+    ...fresh
+  } = props
+  const title = `Delete ${kind}`
+  const look =
+    rowName === undefined
+      ? ({ label: title, icon: 'trash' } as const)
+      : { label: 'Delete', description: `${title}: ${rowName}` }
   return (
-    <DialogButton
-      label="Delete"
-      route={route}
-      description={`Delete ${props.kind}: ${name}`}
-      class="destructive small"
-    >
-      {(close) => <DeleteDialog {...props} onClose={close} />}
+    <DialogButton {...look} route={route} class={isSmall ? 'destructive small' : 'destructive'}>
+      {(close) => (
+        <Fresh {...fresh} title={title} onClose={close}>
+          {(state) => (
+            <DeleteDialog
+              kind={kind}
+              typedName={typedName?.(state)}
+              onDelete={() => onDelete(state)}
+              onClose={close}
+            >
+              {children(state)}
+            </DeleteDialog>
+          )}
+        </Fresh>
+      )}
     </DialogButton>
   )
 }
@@ -49,6 +68,7 @@ export function DeleteDialog({
   verb = 'Delete',
   kind,
   typedName,
+  details,
   onDelete,
   onClose,
   children,
@@ -64,6 +84,7 @@ export function DeleteDialog({
       onClose={onClose}
     >
       <p>{children}</p>
+      {details}
       {typedName !== undefined && (
         <TextField label="Type its name to confirm" autofocus value={typed} onChange={setTyped} />
       )}

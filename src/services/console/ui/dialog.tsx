@@ -1,22 +1,29 @@
 /** Modal dialogs. The browser's own element traps the focus, closes on Escape, and returns the focus. */
 
-import type { ComponentChildren } from 'preact'
-import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { type ComponentChildren, createContext } from 'preact'
+import { useContext, useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { type HttpRoute, useDenial } from '../api/rights.ts'
 import { useAction } from '../api/use-query.ts'
 import { Icon, type IconName } from './icon.tsx'
-import { ErrorNotice } from './states.tsx'
+import { ErrorNotice, Notice } from './states.tsx'
 
 interface DialogProps {
   readonly title: string
   /** A drawer fills the right edge of the window. */
   readonly shape?: 'wide' | 'drawer'
-  /** Has to unmount the dialog in the same task: after Escape the browser closes the element in any case. */
+  /** Has to unmount the dialog in the same task: after a repeated Escape the browser closes the element in any case. */
   readonly onClose: () => void
   readonly children: ComponentChildren
 }
 
-export function Dialog({ title, shape, onClose, children }: DialogProps) {
+/** @param onDismiss gets Escape and the close button instead of `onClose`, and may leave the dialog open */
+export function Dialog({
+  title,
+  shape,
+  onClose,
+  onDismiss = onClose,
+  children,
+}: DialogProps & { onDismiss?: () => void }) {
   const element = useRef<HTMLDialogElement>(null)
   const id = useId()
   useLayoutEffect(() => {
@@ -24,17 +31,22 @@ export function Dialog({ title, shape, onClose, children }: DialogProps) {
     dialog?.showModal()
     return () => dialog?.close()
   }, [])
+  const cancel = (event: Event): void => {
+    event.preventDefault()
+    if (event.cancelable) onDismiss()
+    else onClose()
+  }
   return (
     <dialog
       ref={element}
       class={shape}
       aria-labelledby={id}
       closedby={shape === 'drawer' ? 'any' : undefined}
-      onCancel={onClose}
+      onCancel={cancel}
     >
       <div class="dialog-head">
         <h2 id={id}>{title}</h2>
-        <button type="button" class="quiet" aria-label="Close" onClick={onClose}>
+        <button type="button" class="quiet" aria-label="Close" onClick={onDismiss}>
           <Icon name="close" />
         </button>
       </div>
@@ -49,9 +61,12 @@ interface FormDialogProps extends DialogProps {
   readonly canSubmit?: boolean
   /** The dialog closes when this resolves, unless to 'stay open'. It shows the error when this rejects. */
   readonly onSubmit: () => Promise<unknown>
-  /** More buttons. */
-  readonly actions?: ComponentChildren
+  /** A second button, which leaves the dialog open. Its outcome replaces that of the last submission. */
+  readonly secondary?: { readonly label: string; readonly run: () => Promise<unknown> }
 }
+
+/** What a form awaits before it is submitted. A rejection is shown, and stops the submission. */
+export const BeforeSubmit = createContext(async (): Promise<void> => {})
 
 /** Ignores the second click of a double click, which would confirm what the first one has only previewed. */
 function ignoreDoubleClick(event: MouseEvent): void {
@@ -63,27 +78,46 @@ export function FormDialog({
   isDestructive,
   canSubmit = true,
   onSubmit,
-  actions,
+  secondary,
   children,
   ...dialog
 }: FormDialogProps) {
   const action = useAction()
+  const beforeSubmit = useContext(BeforeSubmit)
+  // Only a text area holds enough work to be worth a question.
+  const [text, setText] = useState<'untouched' | 'edited' | 'about to be discarded'>('untouched')
+  const edit = ({ target }: Event): void => {
+    action.clearError()
+    if (target instanceof HTMLTextAreaElement || text !== 'untouched') setText('edited')
+  }
+  const dismiss = (): void => (text === 'edited' ? setText('about to be discarded') : dialog.onClose())
   const send = (event: SubmitEvent): void => {
     event.preventDefault()
     action.run(async () => {
+      await beforeSubmit()
       if ((await onSubmit()) !== 'stay open') dialog.onClose()
     })
   }
   return (
-    <Dialog {...dialog}>
-      <form onSubmit={send}>
+    <Dialog {...dialog} onDismiss={dismiss}>
+      <form onSubmit={send} onInput={edit}>
         <div class="dialog-body">{children}</div>
         <div class="dialog-foot">
           <ErrorNotice error={action.error} />
+          {text === 'about to be discarded' && (
+            <Notice tone="warning">Discard what you have typed? Press Escape again, or keep editing.</Notice>
+          )}
           <button type="button" onClick={dialog.onClose}>
-            Cancel
+            {text === 'about to be discarded' ? 'Discard' : 'Cancel'}
           </button>
-          {actions}
+          {secondary !== undefined && (
+            <button
+              type="button"
+              onClick={(event) => event.currentTarget.form?.reportValidity() && action.run(secondary.run)}
+            >
+              {secondary.label}
+            </button>
+          )}
           <button
             type="submit"
             class={isDestructive ? 'danger' : 'primary'}

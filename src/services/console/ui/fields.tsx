@@ -143,6 +143,11 @@ export function TimeField({ label, hint, value, onChange }: FieldProps<string>) 
   )
 }
 
+/** A field of one line would hide the line break. Shift and Enter still add one. */
+function ignoreEnter(event: KeyboardEvent): void {
+  if (event.key === 'Enter' && !event.shiftKey && !event.isComposing) event.preventDefault()
+}
+
 export function CodeField({
   label,
   hint,
@@ -159,6 +164,7 @@ export function CodeField({
           {...verbatim}
           {...options}
           rows={rows}
+          onKeyDown={rows === 1 ? ignoreEnter : undefined}
           value={value}
           onInput={(event) => onChange(event.currentTarget.value)}
         />

@@ -1,6 +1,7 @@
 /** The handlers of /api/queues. A job queue consists of a topic, a share group and its dead letters. */
-import { checkQueueNameUnused } from '../../../operations/new-queue.ts'
+
 import type { FastifyInstance } from 'fastify'
+import { checkQueueNameUnused } from '../../../operations/new-queue.ts'
 import { onGroup } from '../../../protocol/acl.ts'
 import { callerOf } from '../access/caller.ts'
 import { needsQueue } from '../access/route-access.ts'

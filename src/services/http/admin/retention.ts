@@ -1,5 +1,5 @@
 /** What removes each segment of a topic, when, and what holds it back; and what a changed policy would delete. */
-import { risksOfChange } from '../../../operations/retention/warnings.ts'
+
 import type { FastifyInstance } from 'fastify'
 import type { Client, PartitionRetention } from '../../../../client/client.ts'
 import type { GroupPosition, GroupReport } from '../../../broker/status.ts'
@@ -16,6 +16,7 @@ import {
   shortensRetention,
   type TopicConfigs,
 } from '../../../operations/retention/preview.ts'
+import { risksOfChange } from '../../../operations/retention/warnings.ts'
 import { onGroup } from '../../../protocol/acl.ts'
 import { callerOf } from '../access/caller.ts'
 import { needsTopic } from '../access/route-access.ts'

@@ -2,7 +2,15 @@
 import { Type } from '@sinclair/typebox'
 import { GroupTypeName } from './groups.ts'
 import { operations } from './operation.ts'
-import { int32From, nullableInteger, nullableString, oneOfStrings, sameTopic, strict, TopicParams } from './schemas.ts'
+import {
+  int32From,
+  nullableInteger,
+  nullableString,
+  oneOfStrings,
+  sameTopic,
+  strict,
+  TopicParams,
+} from './schemas.ts'
 
 const RetentionQuery = strict({
   partition: Type.Optional(int32From(0, { description: 'all partitions without it' })),
@@ -224,7 +232,12 @@ export const retentionApi = operations('topics', {
     description:
       'The records that only it holds are deleted. Without `allowLoss`, it gets 409 if its state cannot be rebuilt, or if only it keeps the history. It also needs Read on the topic.',
     params: TopicParams,
-    query: strict({ name: SnapshotName, version: SnapshotVersion, allowLoss: Type.Optional(Type.Boolean()), ...sameTopic }),
+    query: strict({
+      name: SnapshotName,
+      version: SnapshotVersion,
+      allowLoss: Type.Optional(Type.Boolean()),
+      ...sameTopic,
+    }),
     responses: { 204: null },
     errors: [404, 409],
   },

@@ -119,7 +119,10 @@ export const topicApi = operations('topics', {
     description:
       'Keys then belong to different partitions. So without `force`, a topic with the cleanup policy `snapshot` or `compact` gets 409, whose `warning` says what to do first.',
     params: TopicParams,
-    query: strict({ force: Type.Optional(Type.Boolean({ description: 'confirms the warning' })), ...sameTopic }),
+    query: strict({
+      force: Type.Optional(Type.Boolean({ description: 'confirms the warning' })),
+      ...sameTopic,
+    }),
     body: strict({ partitions: int32From(1, { description: 'the new total' }) }),
     bodyBytesMax: adminBodyBytesMax,
     responses: { 204: null },

@@ -1,5 +1,5 @@
 /** POST /api/topics/:topic/records. The body stays bytes until the worker thread has made batches of it. */
-import { checkTopicId } from '../admin/leaders.ts'
+
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { KafkaError } from '../../../../client/client.ts'
 import { onTopicOrCluster } from '../../../protocol/acl.ts'
@@ -8,6 +8,7 @@ import type { KnownTopic, TopicDirectory } from '../../gateway/gateway.ts'
 import { unknownTopic } from '../../gateway/leaders.ts'
 import { callerOf, type HttpCaller } from '../access/caller.ts'
 import { needsTopic, permissionText } from '../access/route-access.ts'
+import { checkTopicId } from '../admin/leaders.ts'
 import type { HttpContext } from '../context.ts'
 import { type ProduceQuery, recordApi } from '../operations/records.ts'
 import { HttpProblem } from '../problem.ts'

@@ -3,9 +3,13 @@ import type { Test } from 'tap'
 import type { HttpFixture } from '../../http/fixture.ts'
 import { ConsoleTab } from '../browser.ts'
 
-/** What the tests of browser.test.ts share. Their broker has the sample shop. */
-export interface TaskContext extends HttpFixture {
+/** A browser, and a broker that several tests share. */
+export interface BrokerContext extends HttpFixture {
   readonly browser: Browser
+}
+
+/** What the tests of browser.test.ts share. Their broker has the sample shop. */
+export interface TaskContext extends BrokerContext {
   readonly firstOrderAtMs: number
 }
 
@@ -24,3 +28,11 @@ export async function openTab(
 }
 
 export const markup = '<img src=x onerror=alert(1)>'
+
+/** An Avro schema whose fields all have defaults, so that any two such schemas are compatible. */
+export const avroRecord = (...names: string[]): string =>
+  JSON.stringify({
+    type: 'record',
+    name: 'Item',
+    fields: names.map((name) => ({ name, type: 'int', default: 0 })),
+  })

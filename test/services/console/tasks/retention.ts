@@ -120,7 +120,7 @@ export function retentionTasks(t: Test, context: TaskContext): void {
     await tab.fill({ 'Keep per partition': '1.5' })
     await tab.button('Preview').click()
     await tab.button('Apply policy').click()
-    await tab.sees('retention.bytes changes from -1 to 1610612736')
+    await tab.sees('Keep per partition: changes from no limit to 1,536 MiB')
     t.equal(await retentionBytes(), '-1')
     await tab.button('Apply').click()
     await tab.sees('Applied the policy')

@@ -46,8 +46,10 @@ export function schemaTasks(t: Test, context: TaskContext): void {
     await tab.button('New version').click()
     await check(breaking, /would reject.*email/)
     await tab.sees('4 lines added')
+    const refusal = tab.page.waitForResponse((response) => response.status() === 409)
     await tab.button('Register').click()
-    await tab.page.locator('.dialog-foot [role=alert]').waitFor()
+    await refusal
+    await tab.sees('would reject')
     await tab.button('Cancel').click()
     t.strictSame(await versions(), [1])
 

@@ -121,13 +121,23 @@ function DeleteGroupButton({ group }: { group: Group }) {
     navigate(linkTo(parseAddress(location.hash).section))
   }
   return (
-    <DeleteButton kind="group" route="DELETE /api/groups/:group" onDelete={remove}>
-      This deletes{' '}
-      <b>
-        <Text value={group.groupId} />
-      </b>{' '}
-      and its {group.type === 'share' ? 'delivery state' : 'committed offsets'}.{' '}
-      {consequenceOfDeletion(group)} It cannot be undone, and works only while the group has no members.
+    <DeleteButton
+      kind="group"
+      route="DELETE /api/groups/:group"
+      load={() => call('GET /api/groups/:group', { params: { group: group.groupId } })}
+      decisive={({ type }) => type}
+      onDelete={remove}
+    >
+      {(current) => (
+        <>
+          This deletes{' '}
+          <b>
+            <Text value={group.groupId} />
+          </b>{' '}
+          and its {current.type === 'share' ? 'delivery state' : 'committed offsets'}.{' '}
+          {consequenceOfDeletion(current)} It cannot be undone, and works only while the group has no members.
+        </>
+      )}
     </DeleteButton>
   )
 }

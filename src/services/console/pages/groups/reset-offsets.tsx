@@ -1,10 +1,12 @@
 /** Resets the offsets of a group. The reset is offered only for the choices that have been previewed. */
+
 import { useState } from 'preact/hooks'
 import { call, type RequestTo, type ResponseFrom } from '../../api/call.ts'
 import { reloadQueries } from '../../api/use-query.ts'
 import { formatCount, isKnown, plural, sum } from '../../text/format.ts'
 import { FormDialog } from '../../ui/dialog.tsx'
 import { NumberField, SelectField, TextField, TimeField } from '../../ui/fields.tsx'
+import { checkUnchanged } from '../../ui/fresh.tsx'
 import { Notice } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
 import { Count } from '../../ui/text.tsx'
@@ -45,6 +47,10 @@ function resetOf({ target, amount, topic, partition }: ResetForm): Reset {
     : { to, partitions: [{ topic, partition: Number(partition) }] }
 }
 
+/** The targets are left out, because the beginning and the end of a topic with traffic move all the time. */
+const startingPoints = (changes: Changes): string[] =>
+  changes.map(({ topic, partition, from }) => `${topic}/${partition}/${from}`).sort()
+
 export function ResetOffsets({ group, onClose }: { group: Group; onClose: () => void }) {
   const [form, setForm] = useState<ResetForm>({ target: 'beginning', amount: '', topic: '', partition: '' })
   const [preview, setPreview] = useState<{ form: ResetForm; changes: Changes } | null>(null)
@@ -54,10 +60,12 @@ export function ResetOffsets({ group, onClose }: { group: Group; onClose: () => 
   const send = (dryRun: boolean) =>
     call(route, { params: { group: group.groupId }, body: { ...resetOf(form), dryRun } })
   const submit = async (): Promise<'stay open' | undefined> => {
-    if (changes === null) {
-      setPreview({ form, changes: await send(true) })
-      return 'stay open'
-    }
+    // A reset would create the group again if it has been deleted.
+    await call('GET /api/groups/:group', { params: { group: group.groupId } })
+    const current = await send(true)
+    setPreview({ form, changes: current })
+    if (changes === null) return 'stay open'
+    checkUnchanged(startingPoints(changes), startingPoints(current))
     showToast(`Reset the offsets of ${plural((await send(false)).length, 'partition')}.`)
     reloadQueries()
     return undefined

@@ -1,12 +1,14 @@
 /** The console's views for job queues: a queue's options, and the dialogs that create and delete a queue. */
+
 import { useState } from 'preact/hooks'
 import { parseDuration } from '../../../../base/units.ts'
 import { linkTo, navigate } from '../../address.ts'
-import { call, type ResponseFrom, useRoute } from '../../api/call.ts'
+import { call, orUnknown, type ResponseFrom, useRoute } from '../../api/call.ts'
 import { defaultPollMs } from '../../api/use-query.ts'
 import { formatCount, formatDuration, formatSize, plural } from '../../text/format.ts'
 import { DialogButton, FormDialog } from '../../ui/dialog.tsx'
 import { Checkbox, NumberField, TextField } from '../../ui/fields.tsx'
+import { Fresh } from '../../ui/fresh.tsx'
 import { Page } from '../../ui/page.tsx'
 import { Loaded, Notice } from '../../ui/states.tsx'
 import { NameLink, Text } from '../../ui/text.tsx'
@@ -39,12 +41,8 @@ function CreateQueue({ onClose }: { onClose: () => void }) {
       ...(partitions === '' ? {} : { partitions: Number(partitions) }),
       ...(replicas === '' ? {} : { replicationFactor: Number(replicas) }),
     }
-    const { isNew } = await call('POST /api/queues', { body })
-    showToast(
-      isNew
-        ? `Created queue ${body.name}.`
-        : `Queue ${body.name} already exists, and has the options that you entered.`,
-    )
+    await call('POST /api/queues', { query: { onlyNew: true }, body })
+    showToast(`Created queue ${body.name}.`)
     navigate(linkTo('queues', body.name))
   }
   return (
@@ -82,21 +80,29 @@ function CreateQueue({ onClose }: { onClose: () => void }) {
 }
 
 export function DeleteQueueButton({ name }: { name: string }) {
+  const load = async () => ({ jobs: (await orUnknown(call(queueRoute, { params: { queue: name } })))?.jobs })
   return (
     <DialogButton label="Delete queue" route="DELETE /api/queues/:queue" icon="trash" class="destructive">
-      {(close) => <DeleteQueue name={name} onClose={close} />}
+      {(close) => (
+        <Fresh title="Delete queue" load={load} decisive={({ jobs }) => areDone(jobs)} onClose={close}>
+          {({ jobs }) => <DeleteQueue name={name} jobs={jobs} onClose={close} />}
+        </Fresh>
+      )}
     </DialogButton>
   )
 }
 
+type Jobs = NonNullable<Description['jobs']>
+
+const unfinishedOf = ({ ready, delayed, active }: Jobs): number => ready + delayed + active
+const areDone = (jobs: Jobs | undefined): boolean =>
+  jobs !== undefined && unfinishedOf(jobs) + jobs.failed + jobs.incomplete.length === 0
+
 /** The deletion dialog. The user must type the queue's name unless every job is known to be finished. */
-function DeleteQueue({ name, onClose }: { name: string; onClose: () => void }) {
-  const { value: queue, isLoading } = useRoute(queueRoute, { params: { queue: name } })
+function DeleteQueue({ name, jobs, onClose }: { name: string; jobs: Jobs | undefined; onClose: () => void }) {
   const [keepDeadLetters, setKeepDeadLetters] = useState(false)
   const [typed, setTyped] = useState('')
-  const jobs = queue?.jobs
-  const unfinished = jobs === undefined ? null : jobs.ready + jobs.delayed + jobs.active
-  const isDone = unfinished === 0 && jobs?.failed === 0 && jobs.incomplete.length === 0
+  const isDone = areDone(jobs)
   const remove = async (): Promise<void> => {
     const { keptDeadLetterTopic: kept } = await call('DELETE /api/queues/:queue', {
       params: { queue: name },
@@ -125,13 +131,11 @@ function DeleteQueue({ name, onClose }: { name: string; onClose: () => void }) {
       {jobs !== undefined && (
         <p>
           It has {jobs.incomplete.length > 0 && 'at least '}
-          {plural(unfinished ?? 0, 'unfinished job')} and {plural(jobs.failed, 'dead letter')}.
+          {plural(unfinishedOf(jobs), 'unfinished job')} and {plural(jobs.failed, 'dead letter')}.
         </p>
       )}
       <Checkbox label="Keep the dead letters" value={keepDeadLetters} onChange={setKeepDeadLetters} />
-      {!isLoading && !isDone && (
-        <TextField label="Type its name to confirm" autofocus value={typed} onChange={setTyped} />
-      )}
+      {!isDone && <TextField label="Type its name to confirm" autofocus value={typed} onChange={setTyped} />}
     </FormDialog>
   )
 }

@@ -147,6 +147,11 @@ function LiveTail({ url }: { url: string }) {
           records={records}
           empty={error === null && <Empty title="Waiting for records" icon="overview" />}
         />
+        {records.length === shownMax && (
+          <p class="pager" role="status">
+            Only the newest {shownMax} are shown. Stop the live view to see earlier ones.
+          </p>
+        )}
       </div>
     </Card>
   )

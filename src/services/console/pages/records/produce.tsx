@@ -1,4 +1,5 @@
 /** Produces one record. Keys and values are sent as the text that was typed, so that no number is rounded. */
+
 import { useState } from 'preact/hooks'
 import { call, useRoute } from '../../api/call.ts'
 import { reloadQueries } from '../../api/use-query.ts'
@@ -10,6 +11,7 @@ import { Checkbox, CodeField, NumberField, SelectField, TextField } from '../../
 import { Icon } from '../../ui/icon.tsx'
 import { Notice } from '../../ui/states.tsx'
 import { showToast } from '../../ui/toast.tsx'
+import type { SeenTopic } from '../topics/seen-topic.ts'
 import { delayFields } from './delay.ts'
 import { type Draft, type DraftEditor, useContentDraft } from './draft.ts'
 
@@ -38,10 +40,10 @@ const encodingOf = ({ format }: Draft) => (format === 'base64' ? 'base64' : 'tex
 
 export function ProduceDialog({
   topic,
+  topicId,
   partitions,
   onClose,
-}: {
-  topic: string
+}: SeenTopic & {
   partitions: number
   onClose: () => void
 }) {
@@ -58,6 +60,7 @@ export function ProduceDialog({
   const produce = async (): Promise<'stay open' | undefined> => {
     setOutcome('')
     const query = {
+      topicId,
       keyEncoding: encodingOf(key),
       valueEncoding: encodingOf(value),
       ...(key.format === 'schema' && {

@@ -31,17 +31,18 @@ export function AddressedRecord({ topic }: { topic: string }) {
 
 function RecordDialog(params: { topic: string; partition: number; offset: number }) {
   const { topic, partition, offset } = params
-  const sent = { params: { topic, partition, offset }, query: currentDecoding() }
+  const sent = { params: { topic, partition, offset }, query: currentDecoding('drawer') }
   const record = useQuery(async (signal) => parseRecord(await callForText(route, sent, signal)), [sent], {
     keepsValue: true,
   })
   const link = linkTo('topics', topic, {
     record: recordId(params),
-    key: parameter('key'),
-    value: parameter('value'),
+    key: parameter('record-key') || parameter('key'),
+    value: parameter('record-value') || parameter('value'),
     uncommitted: parameter('uncommitted'),
   })
-  const close = (): void => navigate(linkWith({ record: null, 'header-page': null }))
+  const close = (): void =>
+    navigate(linkWith({ record: null, 'record-key': null, 'record-value': null, 'header-page': null }))
   const [sending, setSending] = useState<ShownRecord | null>(null)
   const destination = record.value?.deadLetter?.topic || topic
   const denial = useWriteDenials([destination]).get(destination)
@@ -137,7 +138,7 @@ function Part({ part, title, content }: { part: 'key' | 'value'; title: string; 
         <Badge tone="info">{encodingTitle(content)}</Badge>
         <span class="muted">{plural(content.bytes, 'byte')}</span>
         <div class="actions">
-          <DecodingField part={part} label={`Decode ${part} as`} isLabelHidden />
+          <DecodingField part={part} label={`Decode ${part} as`} view="drawer" />
           <CopyButton label={`Copy ${part}${copied.isBase64 ? ' as Base64' : ''}`} text={copied.text} />
         </div>
       </div>

@@ -39,14 +39,31 @@ const starts = [
   ['time', 'Time'],
 ] as const
 
-const decodingOf = (part: 'key' | 'value') =>
-  choiceParameter(part, ['auto', 'text', 'json', 'schema', 'integer', 'hex', 'base64'])
+/** The drawer of a record has decodings of its own, because those of the list also decide what a search finds. */
+type View = 'list' | 'drawer'
+
+const decodingParameter = (part: 'key' | 'value', view: View): string =>
+  view === 'list' ? part : `record-${part}`
+
+function decodingOf(part: 'key' | 'value', view: View) {
+  const own = decodingParameter(part, view)
+  return choiceParameter(parameter(own) === '' ? part : own, [
+    'auto',
+    'text',
+    'json',
+    'schema',
+    'integer',
+    'hex',
+    'base64',
+  ])
+}
+
 const currentStart = () => choiceParameter('start', ['newest', 'oldest', 'offset', 'time'])
 
-export const currentDecoding = () =>
+export const currentDecoding = (view: View = 'list') =>
   ({
-    keyEncoding: decodingOf('key'),
-    valueEncoding: decodingOf('value'),
+    keyEncoding: decodingOf('key', view),
+    valueEncoding: decodingOf('value', view),
     headerEncoding: 'auto',
     details: true,
     checkSchema: true,
@@ -90,20 +107,22 @@ export function firstPosition(): PageQuery & Required<Pick<PageQuery, 'order'>> 
 export function DecodingField({
   part,
   label,
-  isLabelHidden = false,
+  view = 'list',
 }: {
   part: 'key' | 'value'
   label: string
-  isLabelHidden?: boolean
+  view?: View
 }) {
   const choose = (decoding: string): void =>
-    navigate(linkWith({ [part]: decoding === 'auto' ? null : decoding }))
+    navigate(
+      linkWith({ [decodingParameter(part, view)]: decoding === 'auto' && view === 'list' ? null : decoding }),
+    )
   return (
     <SelectField
       label={label}
-      isLabelHidden={isLabelHidden}
+      isLabelHidden={view === 'drawer'}
       choices={decodings}
-      value={decodingOf(part)}
+      value={decodingOf(part, view)}
       onChange={choose}
     />
   )

@@ -14,7 +14,7 @@ const groupsListedMax = 10
 const recordsOf = (deletions: readonly Deletion[]): number => sum(deletions.map(({ records }) => records))
 
 export function Consequences({ timeline, compacts }: { timeline: Timeline; compacts: boolean }) {
-  const { partitions, unavailablePartitions, delayedJobs, refusal } = timeline
+  const { partitions, unavailablePartitions, delayedJobs, refusal, risks = [] } = timeline
   if (refusal !== null)
     return (
       <Notice tone="bad">
@@ -28,7 +28,7 @@ export function Consequences({ timeline, compacts }: { timeline: Timeline; compa
   const inMs = soon.reduce((most, deletion) => Math.max(most, deletion.inMs), 0)
   const deletes = recordsOf([...now, ...soon, ...held]) > 0
   return (
-    <Notice tone={deletes || compacts || delayedJobs.length > 0 ? 'warning' : 'info'}>
+    <Notice tone={deletes || compacts || delayedJobs.length + risks.length > 0 ? 'warning' : 'info'}>
       {!deletes && <p>This policy would delete no segment now or within an hour.</p>}
       <Deleted deletions={now} when="now" />
       <Deleted deletions={soon} when={`in the next ${formatDuration(inMs)}`} />
@@ -42,6 +42,11 @@ export function Consequences({ timeline, compacts }: { timeline: Timeline; compa
       {compacts && (
         <p>Compaction removes every record whose key has a newer record. Those are not counted here.</p>
       )}
+      {risks.map((risk) => (
+        <p key={risk}>
+          <Message text={risk} />
+        </p>
+      ))}
       {unavailablePartitions.length > 0 && <p>Partitions without a leader are not counted.</p>}
       <GroupLosses partitions={partitions} />
       {delayedJobs.slice(0, groupsListedMax).map(({ groupId, jobs }) => (
@@ -88,7 +93,7 @@ function GroupLosses({ partitions }: { partitions: readonly PartitionTimeline[] 
   )
 }
 
-const GroupName = ({ groupId }: { groupId: string }) => (
+export const GroupName = ({ groupId }: { groupId: string }) => (
   <>
     Group{' '}
     <b>

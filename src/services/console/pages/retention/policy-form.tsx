@@ -7,6 +7,7 @@ import {
   isRetentionLimit,
 } from '../../../../base/cleanup-policy.ts'
 import { linkWith, navigate } from '../../address.ts'
+import { reloadQueries } from '../../api/use-query.ts'
 import { sizeUnits, timeUnits } from '../../text/format.ts'
 import { SelectField, TextField, useDraft } from '../../ui/fields.tsx'
 import {
@@ -17,7 +18,9 @@ import {
   limitValue,
   type PolicyConfig,
   policyConfigs,
+  policyLabels,
   type Units,
+  unitTitles,
 } from './policy.ts'
 
 export type Policy = Readonly<Record<PolicyConfig, string>>
@@ -25,17 +28,25 @@ export type Policy = Readonly<Record<PolicyConfig, string>>
 interface PolicyFormProps {
   readonly current: Policy
   readonly proposed: Policy
+  /** The limits that are set on the topic itself. */
+  readonly ownLimits: readonly string[]
   /** The preview of `proposed`, which is hidden while the form says something else. */
   readonly children: ComponentChildren
 }
 
-export function PolicyForm({ current, proposed, children }: PolicyFormProps) {
+export function PolicyForm({ current, proposed, ownLimits, children }: PolicyFormProps) {
   const [draft, setDraft] = useDraft({
     cleanup: proposed['cleanup.policy'],
     time: limitOf(proposed['retention.ms'], timeUnits, 'd'),
     size: limitOf(proposed['retention.bytes'], sizeUnits, 'GiB'),
     undo: limitOf(proposed['lograft.snapshot.undo.ms'], timeUnits, 'h'),
   })
+  const hasField = (name: PolicyConfig): boolean => {
+    if (name === 'lograft.snapshot.undo.ms') return hasSnapshotPolicy(draft.cleanup)
+    if (name === 'cleanup.policy' || draft.cleanup.includes('delete')) return true
+    // A limit that has no effect under the current policy keeps its field, so that it can be removed.
+    return draft.cleanup === current['cleanup.policy'] && ownLimits.includes(name)
+  }
   const edited: Policy = {
     'cleanup.policy': draft.cleanup,
     'retention.ms': limitValue(draft.time, timeUnits),
@@ -48,45 +59,43 @@ export function PolicyForm({ current, proposed, children }: PolicyFormProps) {
     const inheritsAnew =
       isLimitedSnapshotPolicy(draft.cleanup) !== isLimitedSnapshotPolicy(current['cleanup.policy'])
     const isSent = (name: PolicyConfig): boolean =>
-      isRetentionLimit(name)
-        ? hasLimits && (inheritsAnew || edited[name] !== current[name])
-        : edited[name] !== current[name]
+      hasField(name) && (edited[name] !== current[name] || (inheritsAnew && isRetentionLimit(name)))
     const changes = policyConfigs.map((name) => [name, isSent(name) ? edited[name] : null])
     navigate(linkWith(Object.fromEntries(changes)))
+    reloadQueries()
   }
   const isListed = cleanupPolicies.some(([value]) => value === draft.cleanup)
-  const isEdited = policyConfigs.some((name) => edited[name] !== proposed[name])
-  const hasLimits = draft.cleanup.includes('delete')
+  const isEdited = policyConfigs.some((name) => hasField(name) && edited[name] !== proposed[name])
   return (
     <>
       <form class="toolbar policy" onSubmit={preview}>
         <SelectField
-          label="Cleanup policy"
+          label={policyLabels['cleanup.policy']}
           choices={
             isListed ? cleanupPolicies : [...cleanupPolicies, [draft.cleanup, draft.cleanup || 'None']]
           }
           value={draft.cleanup}
           onChange={(cleanup) => setDraft({ ...draft, cleanup })}
         />
-        {hasLimits && (
-          <>
-            <LimitField
-              label="Keep for"
-              units={timeUnits}
-              limit={draft.time}
-              onChange={(time) => setDraft({ ...draft, time })}
-            />
-            <LimitField
-              label="Keep per partition"
-              units={sizeUnits}
-              limit={draft.size}
-              onChange={(size) => setDraft({ ...draft, size })}
-            />
-          </>
-        )}
-        {hasSnapshotPolicy(draft.cleanup) && (
+        {hasField('retention.ms') && (
           <LimitField
-            label="Undo period"
+            label={policyLabels['retention.ms']}
+            units={timeUnits}
+            limit={draft.time}
+            onChange={(time) => setDraft({ ...draft, time })}
+          />
+        )}
+        {hasField('retention.bytes') && (
+          <LimitField
+            label={policyLabels['retention.bytes']}
+            units={sizeUnits}
+            limit={draft.size}
+            onChange={(size) => setDraft({ ...draft, size })}
+          />
+        )}
+        {hasField('lograft.snapshot.undo.ms') && (
+          <LimitField
+            label={policyLabels['lograft.snapshot.undo.ms']}
             placeholder="None"
             units={timeUnits}
             limit={draft.undo}
@@ -102,9 +111,7 @@ export function PolicyForm({ current, proposed, children }: PolicyFormProps) {
   )
 }
 
-const unitTitles: Readonly<Record<string, string>> = { s: 'seconds', min: 'minutes', h: 'hours', d: 'days' }
-
-function LimitField({
+export function LimitField({
   label,
   placeholder = 'No limit',
   units,

@@ -1,59 +1,70 @@
 /** The retention policy of a topic, what it deletes, and what a different one would delete. */
+import { isLimit, isRetentionLimit } from '../../../../base/cleanup-policy.ts'
 import { linkWith, navigate, parameter } from '../../address.ts'
 import { call, type ResponseFrom, useRoute } from '../../api/call.ts'
 import { defaultPollMs, reloadQueries } from '../../api/use-query.ts'
 import { plural } from '../../text/format.ts'
 import { DialogButton, FormDialog } from '../../ui/dialog.tsx'
+import { Fresh } from '../../ui/fresh.tsx'
 import { Card } from '../../ui/page.tsx'
 import { Loaded, Notice } from '../../ui/states.tsx'
 import { Text } from '../../ui/text.tsx'
 import { showToast } from '../../ui/toast.tsx'
+import type { SeenTopic } from '../topics/seen-topic.ts'
 import { Consequences } from './consequences.tsx'
-import { type PolicyConfig, policyConfigs } from './policy.ts'
+import { type PolicyConfig, policyConfigs, policyLabels, policyValueText } from './policy.ts'
 import { type Policy, PolicyForm } from './policy-form.tsx'
 import { SnapshotNames } from './snapshot-names.tsx'
 import { Timelines } from './timeline.tsx'
 
-type Timeline = ResponseFrom<'GET /api/topics/:topic/timeline'>
+type Configs = ResponseFrom<'GET /api/topics/:topic/configs'>
 type Change = readonly [name: PolicyConfig, value: string]
 
 /** During an upgrade, a broker that lacks this config may describe the topic. */
 const absentConfigs = { 'lograft.snapshot.undo.ms': '0' }
 
-export function RetentionTab({ topic }: { topic: string }) {
-  const configs = useRoute('GET /api/topics/:topic/configs', { params: { topic } })
-  return (
-    <Loaded query={configs}>
-      {(all) => (
-        <Retention
-          topic={topic}
-          current={
-            {
-              ...absentConfigs,
-              ...Object.fromEntries(all.map(({ name, value }) => [name, value ?? ''])),
-            } as Policy
-          }
-        />
-      )}
-    </Loaded>
-  )
+function policyOf(configs: Configs): Policy {
+  const values = new Map(configs.map(({ name, value }) => [name, value ?? '']))
+  const all = { ...absentConfigs, ...Object.fromEntries(values) } as Policy
+  return Object.fromEntries(policyConfigs.map((name) => [name, all[name]])) as Policy
 }
 
-function Retention({ topic, current }: { topic: string; current: Policy }) {
-  const changes = policyConfigs
+const timelineRequest = (topic: string, changes: readonly Change[]) => ({
+  params: { topic },
+  query: { set: changes.map((change) => change.join('=')) },
+})
+
+export function RetentionTab(seen: SeenTopic) {
+  const configs = useRoute('GET /api/topics/:topic/configs', { params: { topic: seen.topic } })
+  return <Loaded query={configs}>{(all) => <Retention {...seen} configs={all} />}</Loaded>
+}
+
+function Retention({ configs, ...seen }: SeenTopic & { configs: Configs }) {
+  const current = policyOf(configs)
+  const ownLimits = configs
+    .filter(
+      ({ name, value, isDefault }) => isRetentionLimit(name) && !isDefault && isLimit(value ?? undefined),
+    )
+    .map(({ name }) => name)
+  const addressed = policyConfigs
     .map((name): Change => [name, parameter(name)])
     .filter(([, value]) => value !== '')
-  const timeline = useRoute(
-    'GET /api/topics/:topic/timeline',
-    { params: { topic }, query: { set: changes.map((change) => change.join('=')) } },
-    { pollMs: defaultPollMs, keepsValue: true },
-  )
+  // The address of a preview stays in the history after its policy has been applied.
+  const changes = addressed.some(([name, value]) => value !== current[name]) ? addressed : []
+  const timeline = useRoute('GET /api/topics/:topic/timeline', timelineRequest(seen.topic, changes), {
+    pollMs: defaultPollMs,
+    keepsValue: true,
+  })
   const previewed = changes.length > 0 && !timeline.isLoading ? timeline.value : null
   return (
     <>
       <Card title="Policy">
         <div class="card-body">
-          <PolicyForm current={current} proposed={{ ...current, ...Object.fromEntries(changes) }}>
+          <PolicyForm
+            ownLimits={ownLimits}
+            current={current}
+            proposed={{ ...current, ...Object.fromEntries(changes) }}
+          >
             {previewed !== null && (
               <>
                 <Consequences timeline={previewed} compacts={compacts(changes)} />
@@ -64,15 +75,7 @@ function Retention({ topic, current }: { topic: string; current: Policy }) {
                       route="PATCH /api/topics/:topic/configs"
                       class="primary"
                     >
-                      {(close) => (
-                        <ApplyPolicy
-                          topic={topic}
-                          current={current}
-                          changes={changes}
-                          timeline={previewed}
-                          onClose={close}
-                        />
-                      )}
+                      {(close) => <ApplyPolicy {...seen} changes={changes} onClose={close} />}
                     </DialogButton>
                   )}
                   <button type="button" onClick={endPreview}>
@@ -86,13 +89,9 @@ function Retention({ topic, current }: { topic: string; current: Policy }) {
         </div>
       </Card>
       <Loaded query={timeline}>
-        {({ partitions, unavailablePartitions, warnings = [] }) => (
+        {({ partitions, unavailablePartitions, warnings }) => (
           <>
-            {warnings.map((warning) => (
-              <Notice key={warning} tone="warning">
-                <Text value={`${warning}.`} />
-              </Notice>
-            ))}
+            <Warnings warnings={warnings} />
             {unavailablePartitions.length > 0 && (
               <Notice tone="warning">
                 No leader has responded for {plural(unavailablePartitions.length, 'partition')}:{' '}
@@ -107,7 +106,7 @@ function Retention({ topic, current }: { topic: string; current: Policy }) {
                 </Notice>
               )}
             <Timelines partitions={partitions} isPreview={changes.length > 0} />
-            <SnapshotNames topic={topic} partitions={partitions} />
+            <SnapshotNames {...seen} partitions={partitions} />
           </>
         )}
       </Loaded>
@@ -121,38 +120,73 @@ const endPreview = (): void =>
 const compacts = (changes: readonly Change[]): boolean =>
   changes.some(([name, value]) => name === 'cleanup.policy' && value.includes('compact'))
 
-interface ApplyProps {
-  readonly topic: string
-  readonly current: Policy
-  readonly changes: readonly Change[]
-  readonly timeline: Timeline
-  readonly onClose: () => void
-}
-
-function ApplyPolicy({ topic, current, changes, timeline, onClose }: ApplyProps) {
+function ApplyPolicy({
+  topic,
+  topicId,
+  changes,
+  onClose,
+}: SeenTopic & { changes: readonly Change[]; onClose: () => void }) {
+  const load = async () => {
+    const [configs, timeline] = await Promise.all([
+      call('GET /api/topics/:topic/configs', { params: { topic } }),
+      call('GET /api/topics/:topic/timeline', timelineRequest(topic, changes)),
+    ])
+    return { current: policyOf(configs), timeline }
+  }
   const apply = async (): Promise<void> => {
-    await call('PATCH /api/topics/:topic/configs', { params: { topic }, body: Object.fromEntries(changes) })
+    const body = Object.fromEntries(changes)
+    await call('PATCH /api/topics/:topic/configs', { params: { topic }, query: { topicId }, body })
     showToast('Applied the policy. The next retention check enforces it.')
     endPreview()
     reloadQueries()
   }
+  const title = 'Apply this policy?'
   return (
-    <FormDialog title="Apply this policy?" submit="Apply" isDestructive onSubmit={apply} onClose={onClose}>
-      <div>
-        {changes.map(([name, value]) => (
-          <p key={name}>
-            <code>{name}</code> changes from <code>{current[name]}</code> to{' '}
-            <code>
-              <b>
-                <Text value={value} />
-              </b>
-            </code>
-            .
-          </p>
-        ))}
-      </div>
-      <Consequences timeline={timeline} compacts={compacts(changes)} />
-      <p>Deleted records cannot be restored.</p>
-    </FormDialog>
+    <Fresh title={title} load={load} decisive={({ current }) => current} onClose={onClose}>
+      {({ current, timeline }) => (
+        <FormDialog
+          title={title}
+          submit="Apply"
+          isDestructive
+          canSubmit={timeline.refusal === null}
+          onSubmit={apply}
+          onClose={onClose}
+        >
+          <div>
+            {changes.map(([name, value]) => (
+              <ChangeLine key={name} name={name} from={current[name]} to={value} />
+            ))}
+          </div>
+          <Consequences timeline={timeline} compacts={compacts(changes)} />
+          <Warnings warnings={timeline.warnings} />
+          <p>Deleted records cannot be restored.</p>
+        </FormDialog>
+      )}
+    </Fresh>
+  )
+}
+
+function ChangeLine({ name, from, to }: { name: PolicyConfig; from: string; to: string }) {
+  const [before, after] = [policyValueText(name, from), policyValueText(name, to)]
+  return (
+    <p>
+      {policyLabels[name]}: {before === after ? 'stays at' : `changes from ${before} to`}{' '}
+      <b>
+        <Text value={after} />
+      </b>
+      .
+    </p>
+  )
+}
+
+function Warnings({ warnings = [] }: { warnings: readonly string[] | undefined }) {
+  return (
+    <>
+      {warnings.map((warning) => (
+        <Notice key={warning} tone="warning">
+          <Text value={`${warning}.`} />
+        </Notice>
+      ))}
+    </>
   )
 }

@@ -1,4 +1,5 @@
 /** The names that hold the log of a topic with snapshots, and the state that they have saved for a key. */
+
 import { useState } from 'preact/hooks'
 import { describeHolder } from '../../../../operations/retention/holds.ts'
 import { call, useRoute } from '../../api/call.ts'
@@ -12,13 +13,14 @@ import { Loaded } from '../../ui/states.tsx'
 import { currentPaging, PagedTable } from '../../ui/table.tsx'
 import { Text } from '../../ui/text.tsx'
 import { showToast } from '../../ui/toast.tsx'
+import type { SeenTopic } from '../topics/seen-topic.ts'
 import type { PartitionTimeline } from './bar-layout.ts'
 
 export function SnapshotNames({
   topic,
+  topicId,
   partitions,
-}: {
-  topic: string
+}: SeenTopic & {
   partitions: readonly PartitionTimeline[]
 }) {
   const rows = partitions.flatMap(({ partition, holders = [] }) =>
@@ -52,7 +54,11 @@ export function SnapshotNames({
               {
                 title: 'Actions',
                 cell: ({ name, version }) => (
-                  <Retire topic={topic} query={isOnlyVersion(name, version) ? { name } : { name, version }} />
+                  <Retire
+                    topic={topic}
+                    topicId={topicId}
+                    query={isOnlyVersion(name, version) ? { name } : { name, version }}
+                  />
                 ),
               },
             ]}
@@ -64,12 +70,12 @@ export function SnapshotNames({
   )
 }
 
-function Retire({ topic, query }: { topic: string; query: { name: string; version?: number } }) {
+function Retire({ topic, topicId, query }: SeenTopic & { query: { name: string; version?: number } }) {
   const route = 'DELETE /api/topics/:topic/snapshots'
   const [kind, label] =
     query.version === undefined ? ['name', query.name] : ['version', `${query.name}/${query.version}`]
   const retire = async (): Promise<void> => {
-    await call(route, { params: { topic }, query: { ...query, allowLoss: true } })
+    await call(route, { params: { topic }, query: { ...query, topicId, allowLoss: true } })
     showToast(`${label} was retired.`)
     reloadQueries()
   }

@@ -1,4 +1,5 @@
 /** The compatibility level of a subject, and a dialog that changes it. */
+
 import { useState } from 'preact/hooks'
 import { call, useRoute } from '../../api/call.ts'
 import { reloadQueries } from '../../api/use-query.ts'
@@ -6,6 +7,7 @@ import { unknownValue } from '../../text/format.ts'
 import { visibleText } from '../../text/visible.ts'
 import { DialogButton, FormDialog } from '../../ui/dialog.tsx'
 import { SelectField } from '../../ui/fields.tsx'
+import { Fresh } from '../../ui/fresh.tsx'
 import { showToast } from '../../ui/toast.tsx'
 
 const meanings: Readonly<Record<string, string>> = {
@@ -21,10 +23,13 @@ const meanings: Readonly<Record<string, string>> = {
 const titleOf = (level: string): string => level.charAt(0) + level.slice(1).toLowerCase().replace('_', ' ')
 
 export function Compatibility({ subject }: { subject: string }) {
-  const { value, error } = useRoute('GET /config/:subject', {
-    params: { subject },
-    query: { defaultToGlobal: true },
-  })
+  const sent = { params: { subject }, query: { defaultToGlobal: true } }
+  const { value, error } = useRoute('GET /config/:subject', sent)
+  const load = async () => {
+    // The registry would also store a level for a subject that has been deleted.
+    await call('GET /subjects/:subject/versions', { params: { subject } })
+    return await call('GET /config/:subject', sent)
+  }
   const level = value?.compatibilityLevel
   if (level === undefined)
     return (
@@ -41,7 +46,13 @@ export function Compatibility({ subject }: { subject: string }) {
         description="Change compatibility"
         class="small"
       >
-        {(close) => <ChangeLevel subject={subject} current={level} onClose={close} />}
+        {(close) => (
+          <Fresh title="Compatibility" load={load} onClose={close}>
+            {({ compatibilityLevel = level }) => (
+              <ChangeLevel subject={subject} current={compatibilityLevel} onClose={close} />
+            )}
+          </Fresh>
+        )}
       </DialogButton>
     </span>
   )
@@ -64,6 +75,9 @@ function ChangeLevel({
   }
   return (
     <FormDialog title="Compatibility" submit="Save" onSubmit={save} onClose={onClose}>
+      <p>
+        The level is <b>{titleOf(current)}</b> now.
+      </p>
       <SelectField
         label="Level"
         hint={meanings[compatibility]}

@@ -1,19 +1,21 @@
 /** Checks and registers a schema, as the first version of a subject or as its next one. */
+
 import { useState } from 'preact/hooks'
 import { blankComments } from '../../../../base/json-comments.ts'
 import { linkTo, navigate } from '../../address.ts'
-import { call } from '../../api/call.ts'
-import { reloadQueries, useAction } from '../../api/use-query.ts'
+import { call, orUnknown } from '../../api/call.ts'
+import { asApiError } from '../../api/request.ts'
+import { reloadQueries } from '../../api/use-query.ts'
 import { plural } from '../../text/format.ts'
 import { indentedJson } from '../../text/json.ts'
 import { FormDialog } from '../../ui/dialog.tsx'
 import { CodeField, NumberField, SelectField, TextField } from '../../ui/fields.tsx'
 import { Icon } from '../../ui/icon.tsx'
-import { ErrorNotice, Notice } from '../../ui/states.tsx'
+import { Notice } from '../../ui/states.tsx'
 import { Text } from '../../ui/text.tsx'
 import { showToast } from '../../ui/toast.tsx'
 import { Diff } from './diff.tsx'
-import { readableSchema, type SchemaVersion, schemaTypes } from './schema.ts'
+import { readableSchema, type SchemaVersion, schemaTypes, versionRoute } from './schema.ts'
 
 interface Reference {
   readonly name: string
@@ -45,7 +47,8 @@ export function RegisterDialog({ latest, onClose }: { latest: SchemaVersion | nu
     })),
   }))
   const [verdict, setVerdict] = useState<{ draft: Draft; problems: readonly string[] | null } | null>(null)
-  const checking = useAction()
+  /** A subject that was entered as a new one, but exists. The user has been told. */
+  const [taken, setTaken] = useState<SchemaVersion | null>(null)
   const change = (part: Partial<Draft>): void => setDraft({ ...draft, ...part })
   const subject = latest?.subject ?? draft.subject.trim()
   const { schema } = draft
@@ -55,36 +58,43 @@ export function RegisterDialog({ latest, onClose }: { latest: SchemaVersion | nu
   }))
   const sent = { params: { subject }, body: { schema, schemaType: draft.schemaType, references } }
 
-  const check = async (): Promise<void> => {
+  const isTaken = taken?.subject === subject
+
+  const check = async (): Promise<boolean> => {
+    setVerdict(null)
     const result = await call('POST /compatibility/subjects/:subject/versions', {
       ...sent,
       query: { verbose: true },
     })
     setVerdict({ draft, problems: result.is_compatible ? null : (result.messages ?? []) })
+    return result.is_compatible
   }
-  const register = async (): Promise<void> => {
-    const { id } = await call('POST /subjects/:subject/versions', sent)
-    showToast(
-      id === latest?.id ? 'This schema is already the latest version.' : `Registered with schema id ${id}.`,
-    )
+  const register = async (): Promise<'stay open' | undefined> => {
+    setVerdict(null)
+    const lookUp = () => orUnknown(call('POST /subjects/:subject', sent))
+    const before = latest ?? (await orUnknown(call(versionRoute, { params: { subject, version: 'latest' } })))
+    if (latest === null && before !== null && !isTaken && (await lookUp()) === null) {
+      setTaken(before)
+      return 'stay open'
+    }
+    try {
+      const { id } = await call('POST /subjects/:subject/versions', sent)
+      showToast(outcomeOf(id, (await lookUp())?.version, before?.version))
+    } catch (error) {
+      // The check lists the problems of an incompatible schema, whereas this error also quotes the earlier schema.
+      if (asApiError(error).status !== 409 || (await orUnknown(check())) !== false) throw error
+      return 'stay open'
+    }
     navigate(linkTo('schemas', subject))
     reloadQueries()
+    return undefined
   }
-  const checkButton = (
-    <button
-      type="button"
-      aria-busy={checking.isBusy}
-      onClick={(event) => event.currentTarget.form?.reportValidity() && checking.run(check)}
-    >
-      Check
-    </button>
-  )
   return (
     <FormDialog
       title={latest === null ? 'Register a schema' : 'Register a new version'}
       shape="wide"
-      submit="Register"
-      actions={checkButton}
+      submit={isTaken ? 'Add a version' : 'Register'}
+      secondary={{ label: 'Check', run: check }}
       onSubmit={register}
       onClose={onClose}
     >
@@ -93,6 +103,7 @@ export function RegisterDialog({ latest, onClose }: { latest: SchemaVersion | nu
           <TextField
             label="Subject"
             placeholder="TOPIC-value"
+            pattern=".*\S.*"
             required
             autofocus
             value={draft.subject}
@@ -106,6 +117,12 @@ export function RegisterDialog({ latest, onClose }: { latest: SchemaVersion | nu
           />
         </div>
       )}
+      {isTaken && (
+        <Notice tone="warning">
+          This subject exists, and version {taken.version} is its latest. Add a version to it, or enter a
+          different subject.
+        </Notice>
+      )}
       <CodeField
         label="Schema"
         rows={14}
@@ -118,7 +135,6 @@ export function RegisterDialog({ latest, onClose }: { latest: SchemaVersion | nu
         references={draft.references}
         onChange={(changed) => change({ references: changed })}
       />
-      <ErrorNotice error={checking.error} />
       {verdict?.draft === draft && (
         <>
           <Verdict problems={verdict.problems} />
@@ -132,6 +148,15 @@ export function RegisterDialog({ latest, onClose }: { latest: SchemaVersion | nu
       )}
     </FormDialog>
   )
+}
+
+/** The registry responds in the same way whether it has added a version or already had the schema. */
+function outcomeOf(id: number, version: number | undefined, latestBefore = 0): string {
+  if (version === undefined) return `The subject has this schema, with id ${id}.`
+  if (version > latestBefore) return `Registered version ${version}, with schema id ${id}.`
+  return version === latestBefore
+    ? 'This schema is already the latest version.'
+    : `This schema is already version ${version}. Version ${latestBefore} remains the latest.`
 }
 
 const problemsListedMax = 20

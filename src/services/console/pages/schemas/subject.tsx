@@ -1,4 +1,5 @@
 /** One subject: any of its versions, and the differences between two of them. */
+
 import { choiceParameter, integerParameter, linkTo, linkWith, navigate } from '../../address.ts'
 import { call, useRoute } from '../../api/call.ts'
 import { reloadQueries } from '../../api/use-query.ts'
@@ -7,6 +8,7 @@ import { CopyButton } from '../../ui/copy-button.tsx'
 import { DeleteButton } from '../../ui/delete-button.tsx'
 import { DialogButton } from '../../ui/dialog.tsx'
 import { SelectField } from '../../ui/fields.tsx'
+import { Fresh } from '../../ui/fresh.tsx'
 import { Card, Page, Stat, Stats, Tabs } from '../../ui/page.tsx'
 import { Badge, Empty, Loaded } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
@@ -34,6 +36,8 @@ interface SubjectProps {
 const useVersion = (subject: string, version: number | 'latest') =>
   useRoute(versionRoute, { params: { subject, version: String(version) } }, { keepsValue: true })
 
+const versionsOf = (subject: string) => call('GET /subjects/:subject/versions', { params: { subject } })
+
 export function SubjectPage({ subject }: { subject: string }) {
   const versions = useRoute('GET /subjects/:subject/versions', { params: { subject } })
   const latest = useVersion(subject, 'latest').value
@@ -45,16 +49,33 @@ export function SubjectPage({ subject }: { subject: string }) {
   }
   const actions = latest && versions.value && (
     <>
-      <DeleteButton kind="subject" route="DELETE /subjects/:subject" onDelete={remove}>
-        This deletes{' '}
-        <b>
-          <Text value={subject} />
-        </b>{' '}
-        and its {plural(versions.value.length, 'version')}. Producers that look their schema up in it will
-        fail. Stored records can still be decoded.
+      <DeleteButton
+        kind="subject"
+        route="DELETE /subjects/:subject"
+        load={() => versionsOf(subject)}
+        onDelete={remove}
+      >
+        {(all) => (
+          <>
+            This deletes{' '}
+            <b>
+              <Text value={subject} />
+            </b>{' '}
+            and its {plural(all.length, 'version')}. Producers that look their schema up in it will fail.
+            Stored records can still be decoded.
+          </>
+        )}
       </DeleteButton>
       <DialogButton label="New version" route="POST /subjects/:subject/versions" icon="plus" class="primary">
-        {(close) => <RegisterDialog latest={latest} onClose={close} />}
+        {(close) => (
+          <Fresh
+            title="Register a new version"
+            load={() => call(versionRoute, { params: { subject, version: 'latest' } })}
+            onClose={close}
+          >
+            {(current) => <RegisterDialog latest={current} onClose={close} />}
+          </Fresh>
+        )}
       </DialogButton>
     </>
   )
@@ -113,12 +134,12 @@ function VersionField({
 function SchemaTab({ subject, versions }: SubjectProps) {
   const version = integerParameter('version') ?? versions.at(-1) ?? 1
   const schema = useVersion(subject, version)
-  const remove = async (): Promise<void> => {
+  const remove = async (all: readonly number[]): Promise<void> => {
     await call('DELETE /subjects/:subject/versions/:version', {
       params: { subject, version: String(version) },
     })
     showToast(`Deleted version ${version}.`)
-    navigate(versions.length === 1 ? linkTo('schemas') : linkWith({ version: null }))
+    navigate(all.length === 1 ? linkTo('schemas') : linkWith({ version: null }))
     reloadQueries()
   }
   const controls = (
@@ -131,10 +152,16 @@ function SchemaTab({ subject, versions }: SubjectProps) {
             kind="version"
             route="DELETE /subjects/:subject/versions/:version"
             isSmall
+            load={() => versionsOf(subject)}
             onDelete={remove}
           >
-            This deletes version {version}. Producers that look it up will fail. Stored records can still be
-            decoded.
+            {(all) => (
+              <>
+                This deletes version {version}
+                {all.every((one) => one === version) && ', and with it the subject'}. Producers that look it
+                up will fail. Stored records can still be decoded.
+              </>
+            )}
           </DeleteButton>
         </>
       )}

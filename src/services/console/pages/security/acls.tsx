@@ -1,15 +1,17 @@
 /** Access control lists. */
+
 import { useState } from 'preact/hooks'
 import { call, type ResponseFrom, useRoute } from '../../api/call.ts'
 import { reloadQueries } from '../../api/use-query.ts'
 import { plural } from '../../text/format.ts'
-import { DeleteRowButton } from '../../ui/delete-button.tsx'
+import { DeleteButton } from '../../ui/delete-button.tsx'
 import { DialogButton, FormDialog } from '../../ui/dialog.tsx'
 import { Checkbox, SelectField, TextField } from '../../ui/fields.tsx'
 import { Badge, Empty } from '../../ui/states.tsx'
 import type { Column } from '../../ui/table.tsx'
 import { Text } from '../../ui/text.tsx'
 import { showToast } from '../../ui/toast.tsx'
+import { LockOut } from './lock-out.tsx'
 import { currentListQuery, ManagedList } from './managed-list.tsx'
 
 type Acl = ResponseFrom<'GET /api/acls'>['items'][number]
@@ -92,13 +94,33 @@ function DeleteAcl({ acl }: { acl: Acl }) {
     showToast('Deleted the ACL.')
     reloadQueries()
   }
+  const admits = ({ principal }: { principal: string }): boolean =>
+    acl.permissionType === 'Allow' &&
+    acl.resourceType === 'Cluster' &&
+    ['Alter', 'All'].includes(acl.operation) &&
+    [principal, 'User:*'].includes(acl.principal)
   return (
-    <DeleteRowButton kind="ACL" route="DELETE /api/acls" name={text} onDelete={remove}>
-      <b>
-        <Text value={text} lengthMax={1000} />
-      </b>
-      . The change also applies to open connections.
-    </DeleteRowButton>
+    <DeleteButton
+      kind="ACL"
+      route="DELETE /api/acls"
+      rowName={text}
+      load={() => call('GET /api/session', {})}
+      decisive={admits}
+      typedName={(session) => (admits(session) ? acl.principal : undefined)}
+      onDelete={remove}
+    >
+      {(session) => (
+        <>
+          <b>
+            <Text value={text} lengthMax={1000} />
+          </b>
+          . The change also applies to open connections.
+          {admits(session) && (
+            <LockOut>{`As ${acl.principal}, you may change ACLs because of this one.`}</LockOut>
+          )}
+        </>
+      )}
+    </DeleteButton>
   )
 }
 

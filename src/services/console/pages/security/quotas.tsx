@@ -1,12 +1,15 @@
 /** The quotas of users, client ids and IP addresses. */
+
 import { useState } from 'preact/hooks'
 import { parseAmount, unitOf } from '../../../../base/units.ts'
 import { call, type ResponseFrom, useRoute } from '../../api/call.ts'
+import { ApiError } from '../../api/request.ts'
 import { reloadQueries } from '../../api/use-query.ts'
 import { formatSize } from '../../text/format.ts'
-import { DeleteRowButton } from '../../ui/delete-button.tsx'
+import { DeleteButton } from '../../ui/delete-button.tsx'
 import { DialogButton, FormDialog } from '../../ui/dialog.tsx'
 import { Checkbox, type Choices, SelectField, TextField } from '../../ui/fields.tsx'
+import { Fresh } from '../../ui/fresh.tsx'
 import { Badge, Empty } from '../../ui/states.tsx'
 import type { Column } from '../../ui/table.tsx'
 import { Text } from '../../ui/text.tsx'
@@ -107,8 +110,16 @@ export function QuotasTab() {
 function Actions({ row }: { row: EntityQuotas }) {
   const { entity } = row
   const name = textOf(entity)
-  const remove = async (): Promise<void> => {
-    const quotas = Object.fromEntries(Object.keys(row.quotas).map((key) => [key, null]))
+  const load = async (): Promise<EntityQuotas> => {
+    const search = entity.user ?? entity.clientId ?? entity.ip ?? ''
+    const { items, total } = await call('GET /api/quotas', { query: { search, limit: 1000 } })
+    const current = items.find((one) => textOf(one.entity) === name)
+    if (current === undefined && total === items.length)
+      throw new ApiError(404, 'This quota has been deleted.')
+    return current ?? row
+  }
+  const remove = async (current: EntityQuotas): Promise<void> => {
+    const quotas = Object.fromEntries(Object.keys(current.quotas).map((key) => [key, null]))
     await call('PATCH /api/quotas', { body: { entity, quotas } })
     showToast('Deleted the quota.')
     reloadQueries()
@@ -116,15 +127,23 @@ function Actions({ row }: { row: EntityQuotas }) {
   return (
     <div class="row-actions">
       <DialogButton label="Edit" route="PATCH /api/quotas" description={`Edit quota: ${name}`} class="small">
-        {(close) => <QuotaDialog existing={row} onClose={close} />}
+        {(close) => (
+          <Fresh title="Set a quota" load={load} onClose={close}>
+            {(current) => <QuotaDialog existing={current} onClose={close} />}
+          </Fresh>
+        )}
       </DialogButton>
-      <DeleteRowButton kind="quota" route="PATCH /api/quotas" name={name} onDelete={remove}>
-        This removes the limits of the{' '}
-        <b>
-          <Text value={name} />
-        </b>
-        . A more general quota then applies, if there is one.
-      </DeleteRowButton>
+      <DeleteButton kind="quota" route="PATCH /api/quotas" rowName={name} load={load} onDelete={remove}>
+        {() => (
+          <>
+            This removes the limits of the{' '}
+            <b>
+              <Text value={name} />
+            </b>
+            . A more general quota then applies, if there is one.
+          </>
+        )}
+      </DeleteButton>
     </div>
   )
 }

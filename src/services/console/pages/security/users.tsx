@@ -1,14 +1,16 @@
 /** SCRAM users and their passwords. */
+
 import { useState } from 'preact/hooks'
 import { call, type ResponseFrom, useRoute } from '../../api/call.ts'
 import { reloadQueries } from '../../api/use-query.ts'
-import { DeleteRowButton } from '../../ui/delete-button.tsx'
+import { DeleteButton } from '../../ui/delete-button.tsx'
 import { DialogButton, FormDialog } from '../../ui/dialog.tsx'
 import { PasswordField, SelectField, TextField } from '../../ui/fields.tsx'
 import { Empty } from '../../ui/states.tsx'
 import type { Column } from '../../ui/table.tsx'
 import { Text } from '../../ui/text.tsx'
 import { showToast } from '../../ui/toast.tsx'
+import { LockOut } from './lock-out.tsx'
 import { currentListQuery, ManagedList } from './managed-list.tsx'
 
 type User = ResponseFrom<'GET /api/users'>['items'][number]
@@ -52,6 +54,7 @@ export function UsersTab() {
 }
 
 function Actions({ user }: { user: string }) {
+  const isOwn = ({ principal }: { principal: string }): boolean => principal === `User:${user}`
   const remove = async (): Promise<void> => {
     await call('DELETE /api/users/:user', { params: { user } })
     showToast(`Deleted user ${user}.`)
@@ -67,12 +70,26 @@ function Actions({ user }: { user: string }) {
       >
         {(close) => <ChangePassword user={user} onClose={close} />}
       </DialogButton>
-      <DeleteRowButton kind="user" route="DELETE /api/users/:user" name={user} onDelete={remove}>
-        <b>
-          <Text value={user} />
-        </b>{' '}
-        can then no longer sign in with SCRAM. Its ACLs and quotas stay, and apply to a new user of that name.
-      </DeleteRowButton>
+      <DeleteButton
+        kind="user"
+        route="DELETE /api/users/:user"
+        rowName={user}
+        load={() => call('GET /api/session', {})}
+        decisive={isOwn}
+        typedName={(session) => (isOwn(session) ? user : undefined)}
+        onDelete={remove}
+      >
+        {(session) => (
+          <>
+            <b>
+              <Text value={user} />
+            </b>{' '}
+            can then no longer sign in with SCRAM. Its ACLs and quotas stay, and apply to a new user of that
+            name.
+            {isOwn(session) && <LockOut>You are signed in as this user.</LockOut>}
+          </>
+        )}
+      </DeleteButton>
     </div>
   )
 }

@@ -1,4 +1,5 @@
 /** Raises the number of a topic's partitions. */
+
 import { useState } from 'preact/hooks'
 import { call } from '../../api/call.ts'
 import { asApiError } from '../../api/request.ts'
@@ -6,32 +7,48 @@ import { reloadQueries } from '../../api/use-query.ts'
 import { plural } from '../../text/format.ts'
 import { DialogButton, FormDialog } from '../../ui/dialog.tsx'
 import { Checkbox, NumberField } from '../../ui/fields.tsx'
+import { Fresh } from '../../ui/fresh.tsx'
 import { Notice } from '../../ui/states.tsx'
 import { showToast } from '../../ui/toast.tsx'
+import type { SeenTopic } from './seen-topic.ts'
 
-interface AddPartitionsProps {
-  readonly topic: string
-  readonly count: number
-}
-
-export function AddPartitions(props: AddPartitionsProps) {
+export function AddPartitions(seen: SeenTopic) {
+  const load = () => call('GET /api/topics/:topic', { params: { topic: seen.topic } })
   return (
     <div class="toolbar">
       <DialogButton label="Add partitions" route="PATCH /api/topics/:topic" icon="plus">
-        {(close) => <PartitionsDialog {...props} onClose={close} />}
+        {(close) => (
+          <Fresh
+            title="Add partitions"
+            load={load}
+            decisive={({ partitions }) => partitions.length}
+            onClose={close}
+          >
+            {({ partitions }) => <PartitionsDialog {...seen} count={partitions.length} onClose={close} />}
+          </Fresh>
+        )}
       </DialogButton>
     </div>
   )
 }
 
-function PartitionsDialog({ topic, count, onClose }: AddPartitionsProps & { onClose: () => void }) {
+function PartitionsDialog({
+  topic,
+  topicId,
+  count,
+  onClose,
+}: SeenTopic & { count: number; onClose: () => void }) {
   const [total, setTotal] = useState(String(count + 1))
   const [warning, setWarning] = useState<string | null>(null)
   const [force, setForce] = useState(false)
   const add = async (): Promise<'stay open' | undefined> => {
     const partitions = Number(total)
     try {
-      await call('PATCH /api/topics/:topic', { params: { topic }, query: { force }, body: { partitions } })
+      await call('PATCH /api/topics/:topic', {
+        params: { topic },
+        query: { force, topicId },
+        body: { partitions },
+      })
     } catch (error) {
       const unconfirmed = asApiError(error).warning
       if (unconfirmed === undefined) throw error

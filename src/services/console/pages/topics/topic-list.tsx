@@ -1,9 +1,11 @@
 /** All topics, which the broker filters, sorts and pages. */
+
 import { useState } from 'preact/hooks'
+import { isLimitedSnapshotPolicy } from '../../../../base/cleanup-policy.ts'
 import { linkTo, navigate, parameter, replaceParameters } from '../../address.ts'
 import { call, type ResponseFrom, useRoute } from '../../api/call.ts'
 import { defaultPollMs } from '../../api/use-query.ts'
-import { formatCount, plural, unknownValue } from '../../text/format.ts'
+import { formatCount, plural, timeUnits, unknownValue } from '../../text/format.ts'
 import { DialogButton, FormDialog } from '../../ui/dialog.tsx'
 import { Checkbox, currentFilter, Filter, NumberField, SelectField, TextField } from '../../ui/fields.tsx'
 import { Page } from '../../ui/page.tsx'
@@ -11,7 +13,8 @@ import { Badge, Empty, Loaded, NoneListed, Unreported } from '../../ui/states.ts
 import { type Column, currentPaging, TablePage } from '../../ui/table.tsx'
 import { Count, NameLink, Rate, TieredSize } from '../../ui/text.tsx'
 import { showToast } from '../../ui/toast.tsx'
-import { cleanupPolicies } from '../retention/policy.ts'
+import { cleanupPolicies, limitValue } from '../retention/policy.ts'
+import { LimitField } from '../retention/policy-form.tsx'
 
 type TopicStats = ResponseFrom<'GET /api/stats/topics'>['items'][number]
 
@@ -146,12 +149,17 @@ function CreateTopic({ onClose }: { onClose: () => void }) {
   const [partitions, setPartitions] = useState('')
   const [replicas, setReplicas] = useState('')
   const [policy, setPolicy] = useState('')
+  const [retention, setRetention] = useState({ amount: '', unit: 'd' })
+  const hasRetention = policy === '' || policy.includes('delete')
   const create = async (): Promise<void> => {
     const body = {
       name: name.trim(),
       ...(partitions === '' ? {} : { partitions: Number(partitions) }),
       ...(replicas === '' ? {} : { replicationFactor: Number(replicas) }),
-      ...(policy === '' ? {} : { configs: { 'cleanup.policy': policy } }),
+      configs: {
+        ...(policy !== '' && { 'cleanup.policy': policy }),
+        ...(hasRetention && retention.amount !== '' && { 'retention.ms': limitValue(retention, timeUnits) }),
+      },
     }
     await call('POST /api/topics', { body })
     showToast(`Created topic ${body.name}.`)
@@ -189,6 +197,15 @@ function CreateTopic({ onClose }: { onClose: () => void }) {
         value={policy}
         onChange={setPolicy}
       />
+      {hasRetention && (
+        <LimitField
+          label="Keep for"
+          placeholder={isLimitedSnapshotPolicy(policy) ? 'No limit' : 'Default'}
+          units={timeUnits}
+          limit={retention}
+          onChange={setRetention}
+        />
+      )}
     </FormDialog>
   )
 }

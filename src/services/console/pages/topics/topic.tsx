@@ -1,21 +1,20 @@
 /** One topic: its key numbers, and a tab for each of its aspects. */
-import { linkTo, navigate } from '../../address.ts'
-import { call, type ResponseFrom, useRoute } from '../../api/call.ts'
-import { defaultPollMs, reloadQueries } from '../../api/use-query.ts'
-import { formatCount, formatRate, isKnown, plural, sum } from '../../text/format.ts'
-import { DeleteButton } from '../../ui/delete-button.tsx'
+import { Fragment } from 'preact'
+import { schemasTopicName } from '../../../../protocol/schemas-topic.ts'
+import { type ResponseFrom, useRoute } from '../../api/call.ts'
+import { defaultPollMs } from '../../api/use-query.ts'
+import { formatCount, formatRate, totalOf } from '../../text/format.ts'
 import { DialogButton } from '../../ui/dialog.tsx'
 import { Page, Stat, Stats, Tabs, useTab } from '../../ui/page.tsx'
 import { Badge, Loaded } from '../../ui/states.tsx'
 import { Size } from '../../ui/text.tsx'
-import { showToast } from '../../ui/toast.tsx'
 import { ProduceDialog } from '../records/produce.tsx'
 import { RecordsTab } from '../records/records.tsx'
 import { RetentionTab } from '../retention/retention.tsx'
 import { AddPartitions } from './add-partitions.tsx'
 import { ConfigsTab } from './configs.tsx'
 import { ConsumersTab } from './consumers.tsx'
-import { EmptyDialog } from './empty-dialog.tsx'
+import { DeleteTopic, EmptyTopic } from './deletions.tsx'
 import { PartitionsTab, recordsIn } from './partitions.tsx'
 import { PartitionProblems } from './topic-list.tsx'
 
@@ -28,6 +27,9 @@ const tabRoutes = {
   retention: ['GET /api/topics/:topic/timeline'],
 } as const
 
+/** The brokers and the schema registry refuse changes of their own topics. */
+const isChangeable = ({ name, isInternal }: Topic): boolean => !isInternal && name !== schemasTopicName
+
 export function TopicPage({ topic }: { topic: string }) {
   const details = useRoute('GET /api/topics/:topic', { params: { topic } }, { pollMs: defaultPollMs })
   const tab = useTab(tabs, tabRoutes)
@@ -37,24 +39,22 @@ export function TopicPage({ topic }: { topic: string }) {
       title={topic}
       parent="Topics"
       badges={value && <Badges topic={value} />}
-      actions={value && !value.isInternal && <Actions key={value.topicId} topic={value} />}
+      actions={value && isChangeable(value) && <Actions key={value.topicId} topic={value} />}
     >
       <Loaded query={details}>
         {(loaded) => (
-          <>
+          <Fragment key={loaded.topicId}>
             <Totals topic={loaded} />
             <Tabs ids={tabs} current={tab} routes={tabRoutes} />
-            {tab === 'records' && (
-              <RecordsTab key={loaded.topicId} topic={topic} partitions={loaded.partitions.length} />
-            )}
-            {tab === 'partitions' && !loaded.isInternal && (
-              <AddPartitions topic={topic} count={loaded.partitions.length} />
+            {tab === 'records' && <RecordsTab topic={topic} partitions={loaded.partitions.length} />}
+            {tab === 'partitions' && isChangeable(loaded) && (
+              <AddPartitions topic={topic} topicId={loaded.topicId} />
             )}
             {tab === 'partitions' && <PartitionsTab topic={topic} partitions={loaded.partitions} />}
             {tab === 'consumers' && <ConsumersTab topic={topic} />}
-            {tab === 'configs' && <ConfigsTab topic={topic} />}
-            {tab === 'retention' && <RetentionTab topic={topic} />}
-          </>
+            {tab === 'configs' && <ConfigsTab topic={topic} topicId={loaded.topicId} />}
+            {tab === 'retention' && <RetentionTab topic={topic} topicId={loaded.topicId} />}
+          </Fragment>
         )}
       </Loaded>
     </Page>
@@ -73,10 +73,6 @@ function Badges({ topic: { isInternal, partitions } }: { topic: Topic }) {
     </>
   )
 }
-
-/** The total is unknown if any part is, because a partial sum would look exact and be wrong. */
-const totalOf = (values: readonly (number | null)[]): number | null =>
-  values.every(isKnown) ? sum(values) : null
 
 function Totals({ topic: { name, partitions } }: { topic: Topic }) {
   const query = { name } as const
@@ -104,42 +100,17 @@ function Totals({ topic: { name, partitions } }: { topic: Topic }) {
 }
 
 function Actions({ topic: { name, topicId, partitions } }: { topic: Topic }) {
-  const remove = async (): Promise<void> => {
-    await call('DELETE /api/topics/:topic', { params: { topic: name } })
-    showToast(`Deleted topic ${name}.`)
-    navigate(linkTo('topics'))
-  }
-  const empty = async (): Promise<void> => {
-    const emptied = await call('DELETE /api/topics/:topic/records', {
-      params: { topic: name },
-      query: { topicId },
-    })
-    const kept = sum(emptied.partitions.map((partition) => partition.kept))
-    showToast(
-      kept === 0
-        ? `Emptied topic ${name}.`
-        : `Emptied topic ${name} up to an open transaction, which keeps ${plural(kept, 'record')}.`,
-    )
-    reloadQueries()
-  }
-  const records = totalOf(partitions.map(recordsIn))
+  const seen = { topic: name, topicId }
   return (
     <>
       <DialogButton label="Empty topic" route="DELETE /api/topics/:topic/records" class="destructive">
-        {(close) => (
-          <EmptyDialog topic={name} onEmpty={empty} onClose={close}>
-            This deletes all records of <b class="text">{name}</b>
-            {partitions.some(({ remoteBytes }) => remoteBytes !== undefined) && ', also in the object store'}.
-            It cannot be undone. Partitions and configs stay, and offsets do not start over.
-          </EmptyDialog>
-        )}
+        {(close) => <EmptyTopic {...seen} onClose={close} />}
       </DialogButton>
-      <DeleteButton kind="topic" route="DELETE /api/topics/:topic" typedName={name} onDelete={remove}>
-        This deletes <b class="text">{name}</b> and{' '}
-        {records === null ? 'all its records' : `its ${plural(records, 'record')}`}. It cannot be undone.
-      </DeleteButton>
+      <DialogButton label="Delete topic" route="DELETE /api/topics/:topic" icon="trash" class="destructive">
+        {(close) => <DeleteTopic {...seen} onClose={close} />}
+      </DialogButton>
       <DialogButton label="Produce" route="POST /api/topics/:topic/records" icon="plus" class="primary">
-        {(close) => <ProduceDialog topic={name} partitions={partitions.length} onClose={close} />}
+        {(close) => <ProduceDialog {...seen} partitions={partitions.length} onClose={close} />}
       </DialogButton>
     </>
   )
