@@ -25,6 +25,7 @@ export function consequenceTasks(t: Test, context: BrokerContext): void {
     await tab.button('Apply policy').click()
     await tab.sees('No snapshot covers 6 of these records')
     const text = await tab.page.getByRole('dialog').textContent()
+    t.match(text, 'Keep for: changes from no limit to 1 minute.')
     t.match(text, 'Keep per partition: stays at no limit.')
     t.notMatch(text, '-1')
   })

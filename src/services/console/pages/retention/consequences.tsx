@@ -42,13 +42,13 @@ export function Consequences({ timeline, compacts }: { timeline: Timeline; compa
       {compacts && (
         <p>Compaction removes every record whose key has a newer record. Those are not counted here.</p>
       )}
+      {unavailablePartitions.length > 0 && <p>Partitions without a leader are not counted.</p>}
+      <GroupLosses partitions={partitions} />
       {risks.map((risk) => (
         <p key={risk}>
           <Message text={risk} />
         </p>
       ))}
-      {unavailablePartitions.length > 0 && <p>Partitions without a leader are not counted.</p>}
-      <GroupLosses partitions={partitions} />
       {delayedJobs.slice(0, groupsListedMax).map(({ groupId, jobs }) => (
         <p key={groupId}>
           <GroupName groupId={groupId} /> has {plural(jobs, 'delayed job')}. Any that is not due within the

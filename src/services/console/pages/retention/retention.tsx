@@ -152,17 +152,31 @@ function ApplyPolicy({
           onSubmit={apply}
           onClose={onClose}
         >
-          <div>
-            {changes.map(([name, value]) => (
-              <ChangeLine key={name} name={name} from={current[name]} to={value} />
-            ))}
-          </div>
+          <ChangeList current={current} changes={changes} />
           <Consequences timeline={timeline} compacts={compacts(changes)} />
           <Warnings warnings={timeline.warnings} />
           <p>Deleted records cannot be restored.</p>
         </FormDialog>
       )}
     </Fresh>
+  )
+}
+
+function ChangeList({ current, changes }: { current: Policy; changes: readonly Change[] }) {
+  const changed = new Map(changes)
+  const startsDeleting =
+    changed.get('cleanup.policy')?.includes('delete') === true &&
+    !current['cleanup.policy'].includes('delete')
+  return (
+    <div>
+      {policyConfigs.map((name) => {
+        // A limit that has had no effect is new to the topic, even if its value stays.
+        const takesEffect = startsDeleting && isRetentionLimit(name)
+        if (!takesEffect && !changed.has(name)) return null
+        const from = takesEffect ? '-1' : current[name]
+        return <ChangeLine key={name} name={name} from={from} to={changed.get(name) ?? current[name]} />
+      })}
+    </div>
   )
 }
 
