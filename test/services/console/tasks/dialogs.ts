@@ -40,7 +40,7 @@ export function dialogTasks(t: Test, context: TaskContext): void {
     const request = new Promise<Route>((resolve) => {
       hold = resolve
     })
-    await page.route('**/configs', (route) =>
+    await page.route(/\/configs\?/, (route) =>
       route.request().method() === 'PATCH' ? hold(route) : route.continue(),
     )
     await tab.go('topics/emails?tab=configs')
