@@ -43,7 +43,7 @@ const bundled: { readonly [directory: string]: RegExp } = {
   client:
     /^src\/(base|protocol|records|planner|formats)\/|^src\/io\/(address-race|serve-thread|worker-thread)\.ts/,
   'src/services/console':
-    /^src\/(base|services\/http\/operations)\/|^src\/operations\/(retention\/holds|trim\/obstacle)\.ts/,
+    /^src\/(base|services\/http\/operations)\/|^src\/protocol\/schemas-topic\.ts|^src\/operations\/(retention\/holds|trim\/obstacle)\.ts/,
 }
 
 /** No clock, no timer, no chance, no I/O, no promise: what these directories do depends on their arguments alone. */
