@@ -142,7 +142,7 @@ export class RecordRenderer {
         shared === null || field?.truncated
           ? restoringMembers('value', field, header.value, format.header)
           : ''
-      return `{"key":${JSON.stringify(header.key)},"value":${jsonOf(field)}${more}}`
+      return `{"key":${JSON.stringify(header.key)}${contentMember('value', field, header.value)}${more}}`
     })
     const details = format.details
       ? `,"details":${JSON.stringify({
@@ -153,9 +153,11 @@ export class RecordRenderer {
         })}`
       : ''
     return (
-      `{"partition":${partition},"offset":${record.offset},"timestamp":${record.timestamp},` +
-      (format.withLeaderEpoch === true ? `"leaderEpoch":${leaderEpoch},` : '') +
-      `"key":${jsonOf(key)},"value":${jsonOf(value)},"headers":[${headers.join(',')}]${details}` +
+      `{"partition":${partition},"offset":${record.offset},"timestamp":${record.timestamp}` +
+      (format.withLeaderEpoch === true ? `,"leaderEpoch":${leaderEpoch}` : '') +
+      contentMember('key', key, record.key) +
+      contentMember('value', value, record.value) +
+      `,"headers":[${headers.join(',')}]${details}` +
       restoringMembers('key', key, record.key, format.key) +
       restoringMembers('value', value, record.value, format.value) +
       (shared === null ? '}' : `,"headerEncoding":"${shared}"}`)
@@ -311,10 +313,16 @@ function restoresBytes({ encoding, text, parsed }: Field, bytes: Buffer): boolea
   return encoding === 'base64' || encoding === 'hex'
 }
 
-function jsonOf(field: Field | null): string {
-  if (field === null) return 'null'
-  const isJson = (field.encoding === 'json' || field.encoding === 'schema') && field.truncated !== true
-  return isJson ? field.text : JSON.stringify(field.text)
+/**
+ * Returns a comma and the property `key` or `value`. Bytes that are not UTF-8 have only their base64, because U+FFFD in
+ * their text would make different keys look equal.
+ */
+function contentMember(part: Part, field: Field | null, bytes: Buffer | null): string {
+  if (field === null || bytes === null) return `,"${part}":null`
+  const { encoding, text, truncated = false } = field
+  if (encoding === 'text' && !truncated && !restoresBytes(field, bytes)) return ''
+  const isJson = (encoding === 'json' || encoding === 'schema') && !truncated
+  return `,"${part}":${isJson ? text : JSON.stringify(text)}`
 }
 
 function detailsOf(field: Field | null): FieldDetails | null {

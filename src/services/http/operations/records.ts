@@ -225,11 +225,14 @@ const DeadLetter = Type.Object(
   { description: 'where and why the record failed, according to its headers' },
 )
 
+const content = Type.Optional(
+  Type.Unknown({ description: 'absent if it would be text and is not UTF-8, which leaves only the base64' }),
+)
 const StoredRecord = Type.Object({
   ...place,
-  key: Type.Unknown(),
-  value: Type.Unknown(),
-  headers: Type.Array(Type.Object({ key: Type.String(), value: Type.Unknown(), ...valueNotation })),
+  key: content,
+  value: content,
+  headers: Type.Array(Type.Object({ key: Type.String(), value: content, ...valueNotation })),
   ...recordNotation,
   details: Type.Optional(
     Type.Object(

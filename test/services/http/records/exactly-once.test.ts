@@ -45,7 +45,7 @@ for (let seed = 1; seed <= seeds; seed++) {
       isWriting = false
     }
     const query = (): string => `isolation=read_committed&maxValueBytes=9&limit=${1 + reading.below(30)}`
-    const seen: { partition: number; offset: number; value: unknown }[] = []
+    const seen: { partition: number; offset: number; value?: unknown }[] = []
     let cursor = (await getPage(url, query())).previous
     const read = async (): Promise<void> => {
       while (isWriting || seen.length < committed.length) {

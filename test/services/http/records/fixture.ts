@@ -11,7 +11,7 @@ export async function getPage(url: string, query: string): Promise<RecordPage> {
   return (await response.json()) as RecordPage
 }
 
-export const valuesOf = (list: readonly { value: unknown }[]): unknown[] => list.map(({ value }) => value)
+export const valuesOf = (list: readonly { value?: unknown }[]): unknown[] => list.map(({ value }) => value)
 
 export interface ServerEvent {
   readonly type: string

@@ -192,6 +192,24 @@ t.test('details say how each part was decoded, and numbers keep their digits', a
   })
 })
 
+t.test('bytes that are not UTF-8 are returned only as base64, and load again', async (t) => {
+  const { client, request } = await start(t, 1, 0)
+  const [key, value] = [Buffer.from([0x80]), Buffer.from([0xff])]
+  const headers = { binary: value, text: '\ufffd' }
+  await client.producer().send({ topic: 'orders', key, value, headers, timestamp: 1 })
+  const expected = {
+    ...{ partition: 0, offset: 0, timestamp: 1 },
+    ...{ keyEncoding: 'text', keyBase64: 'gA==', valueEncoding: 'text', valueBase64: '/w==' },
+    headers: [
+      { key: 'binary', valueEncoding: 'text', valueBase64: '/w==' },
+      { key: 'text', value: '\ufffd' },
+    ],
+  }
+  t.strictSame((await request('GET', records)).body, [expected])
+  await request('POST', records, expected)
+  t.strictSame((await request('GET', `${records}?from=1`)).body, [{ ...expected, offset: 1 }])
+})
+
 t.test('a read from a time tells of partitions that have lost their start and begin later', async (t) => {
   const { url, client, request } = await start(t, 3, 9)
   await client.admin().deleteRecords([

@@ -44,13 +44,13 @@ t.test('numbers that JavaScript cannot hold are text', async (t) => {
   t.match((await request('GET', path)).body, [{ value: '1152921504606846976' }])
 })
 
-t.test('a value that announces two billion items stays text, and stops nobody', async (t) => {
+t.test('a value that announces two billion items stays undecoded, and stops nobody', async (t) => {
   const { client, request } = await startHttp(t)
   await request('POST', '/subjects/orders-value/versions', { schema: '{"type":"array","items":"string"}' })
   // 2 ** 31 as a variable-length zigzag number.
   const value = Buffer.from([0, 0, 0, 0, 1, 0x80, 0x80, 0x80, 0x80, 0x10])
   await client.producer().send({ topic: 'orders', value })
-  t.match((await request('GET', path)).body, [{ value: value.toString() }])
+  t.match((await request('GET', path)).body, [{ valueBase64: value.toString('base64') }])
 })
 
 t.test('JSON Schema and Protobuf; other values stay text', async (t) => {

@@ -32,6 +32,12 @@ export interface ShownPage extends Omit<SentPage, 'records'> {
   readonly records: readonly ShownRecord[]
 }
 
+/** @param fatal throws for invalid UTF-8, which otherwise becomes U+FFFD */
+function decodeText(base64: string, fatal: boolean): string {
+  const bytes = Uint8Array.from(atob(base64), (character) => character.charCodeAt(0))
+  return new TextDecoder('utf-8', { fatal, ignoreBOM: true }).decode(bytes)
+}
+
 function shown(record: SentRecord, source: string, root: Node | undefined): ShownRecord {
   const contentAt = (
     path: JSONPath,
@@ -40,7 +46,10 @@ function shown(record: SentRecord, source: string, root: Node | undefined): Show
     message?: string,
   ): Content | null => {
     const node = root && findNodeAtLocation(root, path)
-    if (node === undefined || details === null || details === undefined) return null
+    if (details === null || details === undefined) return null
+    // The response has no text for bytes that are not UTF-8.
+    if (node === undefined)
+      return { ...details, text: decodeText(base64 ?? '', false), isJson: false, base64, message }
     const isJson = details.encoding === 'json' || details.encoding === 'schema'
     // A truncated value is a string with the start of its text.
     const text =
@@ -78,9 +87,8 @@ export function parsePage(source: string): ShownPage {
  */
 export function clipboardText({ encoding, text, base64 }: Content): { text: string; isBase64: boolean } {
   if (base64 === undefined || (encoding !== 'text' && encoding !== 'json')) return { text, isBase64: false }
-  const bytes = Uint8Array.from(atob(base64), (character) => character.charCodeAt(0))
   try {
-    return { text: new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes), isBase64: false }
+    return { text: decodeText(base64, true), isBase64: false }
   } catch {
     return { text: base64, isBase64: true }
   }
