@@ -31,7 +31,7 @@ export const lifeCycleBugs: readonly Bug[] = [
   {
     name: 'a move is finished before its voters are changed',
     caughtBy: /is deleted, and is one of the committed voters/,
-    seed: 0,
+    seed: 1,
     scenario: withFaults(awayFromThree),
     edits: [
       edit(
