@@ -59,7 +59,7 @@ export const singleBrokerBugs: readonly Bug[] = [
   {
     name: 'the high watermark includes uncommitted records',
     caughtBy: /was called out of range|^hw-regress /,
-    seed: 6,
+    seed: 8,
     faults: powerFailures,
     plant: getter(QuorumMember.prototype, 'highWatermark', function () {
       return this.log.offsetAt(this.log.writtenPosition)
