@@ -92,8 +92,11 @@ export function testRefusal(t: Test, founder: Release, running = founder): void 
       node.configure({ executable: builds.current })
       sent.push(`after ${ending}`)
       await Promise.all([t.rejects(node.start(), wayForward), send(cluster, sent.at(-1)!)])
+      const after = filesIn(node.dataDir)
+      // Opening the metadata log lists its files in an inventory, which levels 1 and 2 neither have nor read.
+      if (founder.level <= 2) delete after[join(node.dataDir, 'inventory')]
       // After a kill, any start recovers the metadata log.
-      if (ending === 'stop') t.strictSame(filesIn(node.dataDir), before)
+      if (ending === 'stop') t.strictSame(after, before)
       await cluster.restart(node, build)
     }
 
