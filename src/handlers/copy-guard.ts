@@ -6,6 +6,7 @@
 import { errorCode } from '../base/error-codes.ts'
 import type { Copies, MigrationRecord } from '../machines/cluster/copies.ts'
 import { onCluster, type Permission } from '../protocol/acl.ts'
+import type { ImportRecords } from '../protocol/apis/import-records.ts'
 import { mayAppend, migrationOfVersion, standbyRefusal } from '../protocol/migrations.ts'
 import type { AnyApi, RequestOf } from '../protocol/notation.ts'
 import { isSnapshotsTopic, topicOfSnapshots } from '../protocol/snapshot-format.ts'
@@ -73,6 +74,9 @@ export function withCopyGuard<A extends AnyApi>(
     // Revoking an ACL must never be blocked, and a migration that removes ACLs always sends its id.
     if (id === null && api.name === 'DeleteAcls') return handle(request, context)
     if (id === null) {
+      // A dry run or a check is no migration, and tests its rights with an import of nothing.
+      if (write === 'import' && (request as RequestOf<typeof ImportRecords>).topics.length === 0)
+        return handle(request, context)
       if (write === 'import') return handleUnder(() => unnamedImport, request, context)
       const { copy, standby, agreed } = image.copies.counts
       if (copy + standby + agreed === 0) return handle(request, context)
