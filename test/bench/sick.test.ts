@@ -11,6 +11,7 @@ import {
 } from '../../bench/sick/operations.ts'
 import { judgeSick, sickTables } from '../../bench/sick/rows.ts'
 import { demotionsOf } from '../support/demotions.ts'
+import { whole } from '../support/whole.ts'
 
 /** One operation of each library and kind. */
 const each = (fields: Partial<TimedOperation>): TimedOperation[] =>
@@ -27,7 +28,7 @@ const each = (fields: Partial<TimedOperation>): TimedOperation[] =>
 t.test('one long wait in any hang misses the aim, and is published', async (t) => {
   const hangs = [each({}), [...each({}), ...each({ waitMs: 5000, hasFailed: true }).slice(3)], each({})]
   const results = { 'hung-xfs-lograft': [runOf({ lograft: [hangsSample(hangs)] })] }
-  t.match(judgeSick(results), [/1 hangs with a wait of 5 s: the aim of 0 is MISSED/])
+  t.match(judgeSick(results), whole([/1 hangs with a wait of 5 s: the aim of 0 is MISSED/]))
   t.match(sickTables(results), '| hung disk, XFS | lograft | 10 | 10 | 10 | 5,000 | 1 of 3 | 1 |')
 })
 
@@ -40,7 +41,7 @@ t.test('the sick median omits the time to react, but not a client that is still 
   const results = {
     'cpu-lograft': [runOf({ lograft: [{ ...mediansSample(each({}), sick, 30_000), ...worstWaits(sick) }] })],
   }
-  t.match(judgeSick(results), [/is met/, /is met/, /is met/, /librdkafka commit .* MISSED/])
+  t.match(judgeSick(results), whole([/is met/, /is met/, /is met/, /librdkafka commit .* MISSED/]))
   t.match(sickTables(results), '| lograft | 10 → 20 | 10 → 20 | 10 → 20 | 10 → 45,000 | 45,000 | 0 |')
 })
 
@@ -66,5 +67,5 @@ t.test('a demotion is found, even after its event has been dropped', async (t) =
     { id: 2, counts, events: [event] },
     { id: 3, counts, events: [] },
   ]
-  t.match(demotionsOf(brokers), [/broker 2 was demoted.*syncs slowly/, /broker 3 was demoted/])
+  t.match(demotionsOf(brokers), whole([/broker 2 was demoted.*syncs slowly/, /broker 3 was demoted/]))
 })

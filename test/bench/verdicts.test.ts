@@ -8,6 +8,7 @@ import { diagnostics } from '../../bench/samples.ts'
 import { markdownTable, rowsOf } from '../../bench/tables.ts'
 import { caveatsOf, verdictsOf } from '../../bench/verdicts.ts'
 import { warmUp } from '../../bench/warm-up.ts'
+import { whole } from '../support/whole.ts'
 
 const { brokerCores, clientCores, compilerPercent } = diagnostics
 
@@ -49,10 +50,10 @@ t.test('a verdict compares with the other build, and with the targets', async (t
     "java-zstd: CPU s/GB is 1.25 of Kafka's: the aim of 1.25 is met",
     'java-zstd: Kafka not warm',
   ])
-  t.match(verdictsOf(workloads, resultsWith([turn(50, 2), turn(50, 6)])).slice(0, 2), [
-    /no worse/,
-    /but not in every round/,
-  ])
+  t.match(
+    verdictsOf(workloads, resultsWith([turn(50, 2), turn(50, 6)])).slice(0, 2),
+    whole([/no worse/, /but not in every round/]),
+  )
 })
 
 t.test('a target may name the other build as its peer', async (t) => {

@@ -4,6 +4,7 @@
 import t from 'tap'
 import { RealTimeCluster } from '../support/real-time-cluster.ts'
 import { until } from '../support/until.ts'
+import { whole } from '../support/whole.ts'
 
 t.test('a topic that is created on one broker is known, with its leaders, on all', async (t) => {
   const brokers = await RealTimeCluster.start(t, 3, {
@@ -86,14 +87,15 @@ t.test('a broker joins and gets the partitions of another one that is decommissi
     Array.from({ length: 400 }, (_, n) => ({ topic: 'orders', partition: n % 4, value: `${n}` })),
   )
   await brokers.start(4)
-  t.match(await admin.describeQuorum(), { voters: { length: 3 }, observers: [{ nodeId: 4 }] })
+  t.match(await admin.describeQuorum(), whole({ voters: { length: 3 }, observers: [{ nodeId: 4 }] }))
   await admin.decommission(2)
   const [topic] = await admin.describeTopics(['orders'])
   for (const { replicas } of topic?.partitions ?? []) t.same([...replicas].sort(), [1, 3, 4])
   await brokers.running.get(2)?.retired
-  t.match(brokers.eventsOf(2, 'broker.retired'), [
-    { level: 'info', message: /was removed from this cluster/ },
-  ])
+  t.match(
+    brokers.eventsOf(2, 'broker.retired'),
+    whole([{ level: 'info', message: /was removed from this cluster/ }]),
+  )
   t.same((await admin.describeCluster()).brokers.map(({ nodeId }) => nodeId).sort(), [1, 3, 4])
   await brokers.until(() => brokers.partitionsOn(2).length === 0)
   t.equal(brokers.partitionsOn(4).length, 4)
@@ -165,7 +167,7 @@ t.test('a controller with a wiped disk is refused even by one that has lost the 
   await disk.removeFolder(`/data/partitions/${disk.list('/data/partitions')[0]}`)
   disk.remove('/data/inventory')
   const identity = JSON.parse(String(brokers.diskOf(3).bytesOf('/data/identity.json')))
-  t.match(identity.voters, [{ id: 1, diskId: String }, { id: 2, diskId: String }, { id: 3 }])
+  t.match(identity.voters, whole([{ id: 1, diskId: String }, { id: 2, diskId: String }, { id: 3 }]))
   disk.remove('/data/identity.json')
   disk
     .open('/data/identity.json', 'create')

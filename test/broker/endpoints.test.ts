@@ -17,6 +17,7 @@ import { bootstrapOf, start } from '../security/tls/fixture.ts'
 import { Client } from '../server/fixture.ts'
 import { NodeClient } from '../support/node.ts'
 import { freePorts } from '../support/ports.ts'
+import { whole } from '../support/whole.ts'
 
 async function askUntil<R>(ask: () => Promise<R>, isDone: (response: R) => boolean): Promise<R> {
   for (const deadlineMs = Date.now() + 60_000; ; ) {
@@ -96,7 +97,7 @@ t.test('responses have the addresses of the listener that was asked', async (t) 
   const lonely = await connect(second, 'C')
   const response = await lonely.ask(Metadata, metadata)
   t.strictSame([hosts(response.brokers), response.controllerId], [['c-2.test'], 2])
-  t.match(response.topics[0]?.partitions, [{ leaderId: -1, offlineReplicas: [1] }])
+  t.match(response.topics[0]?.partitions, whole([{ leaderId: -1, offlineReplicas: [1] }]))
   const errorAt = async (version: number) =>
     errorName((await lonely.ask(Metadata, metadata, version)).topics[0]?.partitions[0]?.errorCode ?? 0)
   t.strictSame([await errorAt(6), await errorAt(5)], ['LISTENER_NOT_FOUND', 'LEADER_NOT_AVAILABLE'])
@@ -112,10 +113,13 @@ t.test('responses have the addresses of the listener that was asked', async (t) 
     resources: [{ resourceType: 4, resourceName: '2', configurationKeys }],
     includeSynonyms: true,
   })
-  t.match(results[0]?.configs, [
-    { value: 'C://c-2.test:9092,A://a-2.test:9092,B://b-2.test:9092' },
-    { value: null, isSensitive: true },
-  ])
+  t.match(
+    results[0]?.configs,
+    whole([
+      { value: 'C://c-2.test:9092,A://a-2.test:9092,B://b-2.test:9092' },
+      { value: null, isSensitive: true },
+    ]),
+  )
   t.notMatch(JSON.stringify(results), /key-secret/)
 })
 

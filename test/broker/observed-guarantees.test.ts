@@ -11,6 +11,7 @@ import { versionWithMigration } from '../../src/protocol/migrations.ts'
 import { WireClient } from '../sim/wire-client.ts'
 import { type Machine, port } from '../support/machine.ts'
 import { SimulatedCluster } from '../support/simulated-cluster.ts'
+import { whole } from '../support/whole.ts'
 import { losePower } from './worst-power-loss.ts'
 
 const topic = 'orders'
@@ -100,7 +101,7 @@ t.test('an import that waits while a disk is replaced is not acknowledged on too
     await cluster.pass(roundTripsMs)
     follower.wipeDisk()
     await follower.start()
-    t.match((await response)?.topics[0]?.partitions, [{ errorMessage: /is stored on 2 replicas/ }])
+    t.match((await response)?.topics[0]?.partitions, whole([{ errorMessage: /is stored on 2 replicas/ }]))
   }),
 )
 

@@ -4,6 +4,7 @@ import t from 'tap'
 import { DescribeConfigs } from '../../src/protocol/apis/describe-configs.ts'
 import { InitProducerId } from '../../src/protocol/apis/init-producer-id.ts'
 import { Node } from '../support/node.ts'
+import { whole } from '../support/whole.ts'
 
 async function configOf(node: Node, resourceType: number, resourceName: string, name: string) {
   const { results } = await node.ask(DescribeConfigs, {
@@ -40,7 +41,10 @@ t.test('topics, records, settings and offsets survive a restart', async (t) => {
     t.equal(node.broker.clusterId, clusterId, how)
     t.strictSame(await node.topicNames(), ['__consumer_offsets', 'orders'])
     const { topics } = await node.metadata(['orders'])
-    t.match(topics, [{ topicId: orders, partitions: [{ leaderId: 1 }, { leaderId: 1 }, { leaderId: 1 }] }])
+    t.match(
+      topics,
+      whole([{ topicId: orders, partitions: [{ leaderId: 1 }, { leaderId: 1 }, { leaderId: 1 }] }]),
+    )
     t.strictSame(await node.consume('orders', { partition: 2 }), ['a', 'b'])
     t.equal(await configOf(node, 2, 'orders', 'retention.ms'), '1000000')
     t.equal(await configOf(node, 2, 'orders', 'segment.bytes'), '4096')

@@ -19,6 +19,7 @@ import { newDirectory } from '../support/directory.ts'
 import { Node, NodeClient } from '../support/node.ts'
 import { startBroker } from '../support/process-cluster.ts'
 import { environment } from '../support/processes.ts'
+import { whole } from '../support/whole.ts'
 
 const protocols = [{ name: 'range', metadata: Buffer.from([0, 0, 0, 0, 0, 0, 255, 255, 255, 255]) }]
 const membership = {
@@ -55,7 +56,7 @@ t.test('a stop answers the requests that wait for other clients, without waiting
 
   // The clock stands still, so a stop that needs a timeout would hang here.
   await node.stop()
-  t.match(await parked, { values: [] }, 'the fetch is answered without records')
+  t.match(await parked, whole({ values: [] }), 'the fetch is answered without records')
   t.equal(
     errorName((await joining).errorCode),
     'NOT_COORDINATOR',
@@ -63,7 +64,7 @@ t.test('a stop answers the requests that wait for other clients, without waiting
   )
   t.match(
     (await committing).topics[0]?.partitions,
-    [{ errorCode: 0 }],
+    whole([{ errorCode: 0 }]),
     'the offset that was under way is committed',
   )
   await Promise.all([reader, first, second, half].map(({ frames }) => frames.closed))

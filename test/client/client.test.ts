@@ -8,6 +8,7 @@ import { Metadata } from '../../src/protocol/apis/metadata.ts'
 import { Produce } from '../../src/protocol/apis/produce.ts'
 import { freePort } from '../support/ports.ts'
 import { until } from '../support/until.ts'
+import { whole } from '../support/whole.ts'
 import { createClient } from './create-client.ts'
 import { failure } from './failure.ts'
 import { loopTransport } from './loop-transport.ts'
@@ -78,7 +79,7 @@ t.test('await using closes the client and the producer', async (t) => {
     void producer.send({ topic: 'orders', value: 'lingers' })
   }
   t.equal(broker.log('orders', 0).records.length, 1, 'sent before it closed')
-  t.match(ended, [{ reason: { code: 'CLIENT_CLOSED' } }])
+  t.match(ended, whole([{ reason: { code: 'CLIENT_CLOSED' } }]))
 })
 
 t.test('events', async (t) => {
@@ -104,8 +105,8 @@ t.test('events', async (t) => {
   const request = requests.find(({ api }) => api === 'Produce')
   t.match(request, { clientId: 'tester', address: broker.bootstrap, version: Produce.clientMax, error: null })
   t.ok((request?.durationMs ?? -1) >= 0)
-  t.match(retried, [{ what: 'topic orders', failures: 1, error: { code: 'NETWORK_EXCEPTION' } }])
-  t.match(produced, [{ topic: 'orders', partition: 0, records: 2, error: null }])
+  t.match(retried, whole([{ what: 'topic orders', failures: 1, error: { code: 'NETWORK_EXCEPTION' } }]))
+  t.match(produced, whole([{ topic: 'orders', partition: 0, records: 2, error: null }]))
 })
 
 t.test('a pino logger', async (t) => {

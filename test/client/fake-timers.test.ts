@@ -2,6 +2,7 @@
 /** Test runners replace the timers of the whole process. */
 import { mock } from 'node:test'
 import t from 'tap'
+import { whole } from '../support/whole.ts'
 import { createClient } from './create-client.ts'
 import { ScriptedBroker } from './scripted-broker.ts'
 
@@ -16,6 +17,6 @@ t.test('fake timers do not stop the client', async (t) => {
   performance.now = () => 0
   const client = createClient(t, broker.bootstrap)
   await client.producer({ lingerMs: 5 }).send({ topic: 'orders', value: 'x' })
-  t.match(broker.log('orders', 0).records, [{ timestamp: 1_000 }], "the record has the test's date")
+  t.match(broker.log('orders', 0).records, whole([{ timestamp: 1_000 }]), "the record has the test's date")
   await client.close()
 })

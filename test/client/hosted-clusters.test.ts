@@ -12,6 +12,7 @@ import { InitProducerId } from '../../src/protocol/apis/init-producer-id.ts'
 import { Metadata } from '../../src/protocol/apis/metadata.ts'
 import { Produce } from '../../src/protocol/apis/produce.ts'
 import { until } from '../support/until.ts'
+import { whole } from '../support/whole.ts'
 import { createClient } from './create-client.ts'
 import { failure } from './failure.ts'
 import { loopTransport } from './loop-transport.ts'
@@ -47,7 +48,7 @@ async function movingCluster(t: Test) {
 t.test('after REBOOTSTRAP_REQUIRED the client finds the brokers through its bootstrap address', async (t) => {
   const { client, producer, old, next } = await movingCluster(t)
   old.on(Metadata, () => ({ brokers: [], topics: [], errorCode: errorCode('REBOOTSTRAP_REQUIRED') }))
-  t.match(await client.admin().listTopics(), [{ name: 'orders' }])
+  t.match(await client.admin().listTopics(), whole([{ name: 'orders' }]))
   await producer.send(order)
   t.strictSame([values(old), values(next)], [['paid'], ['paid']])
 })
@@ -55,7 +56,7 @@ t.test('after REBOOTSTRAP_REQUIRED the client finds the brokers through its boot
 t.test('so it does when the known brokers accept connections and give no metadata', async (t) => {
   const { client, old, next } = await movingCluster(t)
   old.on(Metadata, () => hangUp)
-  t.match(await client.admin().describeCluster(), { brokers: [{ port: next.port }] })
+  t.match(await client.admin().describeCluster(), whole({ brokers: [{ port: next.port }] }))
 })
 
 t.test('responses to records with acks 0 are discarded', async (t) => {
@@ -89,7 +90,7 @@ t.test(
     const client = createClient(t, broker.bootstrap, { logger })
     await client.producer({ batchBytesMax: 200 }).sendAll(numbers(100).map((value) => ({ ...order, value })))
     t.strictSame(values(broker), numbers(100))
-    t.match(warnings, [/without idempotence/])
+    t.match(warnings, whole([/without idempotence/]))
     t.match(await failure(client.producer({ idempotent: true }).send(order)), { code: 'UNSUPPORTED_VERSION' })
   },
 )
@@ -113,14 +114,14 @@ t.test('a broker that knows no defaults in CreateTopics is asked for its setting
   const found = { errorCode: 0, errorMessage: null }
   broker.on(DescribeConfigs, () => ({ results: [{ ...found, resourceType: 4, resourceName: '1', configs }] }))
   broker.on(CreateTopics, ({ topics }) => {
-    t.match(topics, [{ numPartitions: 6, replicationFactor: 3 }])
+    t.match(topics, whole([{ numPartitions: 6, replicationFactor: 3 }]))
     return { topics: [{ ...found, name: 'orders' }] }
   })
   t.match(
     await createClient(t, broker.bootstrap)
       .admin()
       .createTopics([{ name: 'orders' }]),
-    [{ name: 'orders' }],
+    whole([{ name: 'orders' }]),
   )
 })
 

@@ -3,11 +3,12 @@
 import { getEventListeners } from 'node:events'
 import t from 'tap'
 import type { Consumer } from '../../client/client.ts'
+import { whole } from '../support/whole.ts'
 import { adapter } from './kafkajs/libraries.ts'
 import { simulatedWith } from './kafkajs/simulated-kafka.ts'
 import { simulated } from './simulated.ts'
 
-const whole = { topics: ['jobs'], from: 'beginning', stopAtEnd: true } as const
+const wholeTopic = { topics: ['jobs'], from: 'beginning', stopAtEnd: true } as const
 const partition = { topic: 'jobs', partition: 0 }
 
 async function valuesOf(consumer: Consumer): Promise<string[]> {
@@ -51,7 +52,7 @@ t.test('the client and the signal also close what is idle', async (t) => {
     const controller = new AbortController()
     const [aborted, closed] = [
       client.consumer({ ...whole, signal: controller.signal }),
-      client.consumer(whole),
+      client.consumer(wholeTopic),
     ]
     for (const consumer of [aborted, closed]) {
       await valuesOf(consumer)
@@ -63,7 +64,7 @@ t.test('the client and the signal also close what is idle', async (t) => {
     await Promise.all([busy.send({ topic: 'jobs', value: 'flushed' }), client.close()])
     t.same(await valuesOf(closed), [])
     await t.rejects(idle.send({ topic: 'jobs', value: 'late' }), { code: 'CLIENT_CLOSED' })
-    t.same(await valuesOf(connect().consumer(whole)), ['early', 'early', 'flushed'])
+    t.same(await valuesOf(connect().consumer(wholeTopic)), ['early', 'early', 'flushed'])
   })
 })
 
@@ -81,7 +82,10 @@ t.test('a consumer that must keep something after its loop warns once', async (t
       await sleep(40_000)
     }
     t.equal(logged.length, 2)
-    t.match(logged, [/other members of group billing cannot read/, /still holds connections: close\(\)/])
+    t.match(
+      logged,
+      whole([/other members of group billing cannot read/, /still holds connections: close\(\)/]),
+    )
     await member.commit()
     t.has(member.positions[0], { committed: 3 })
   })
@@ -97,7 +101,7 @@ t.test('a forgotten member is reported as soon as its successor joins the group'
     t.strictSame(logged, [])
     const successor = valuesOf(client.consumer({ ...whole, groupId: 'billing' }))
     await sleep(1)
-    t.match(logged, [/other members of group billing cannot read: close\(\)/])
+    t.match(logged, whole([/other members of group billing cannot read: close\(\)/]))
     await successor
   })
 })
@@ -141,7 +145,7 @@ t.test('a transactional producer outlives the expiry of its id, but not a succes
     await sleep(70_000)
     await t.rejects(write('zombie'), { code: 'PRODUCER_FENCED' })
     await write('third', successor)
-    t.same(await valuesOf(client.consumer(whole)), ['first', 'second', 'third'])
+    t.same(await valuesOf(client.consumer(wholeTopic)), ['first', 'second', 'third'])
   })
 })
 
@@ -158,7 +162,7 @@ for (const isTransactional of [false, true]) {
         for (let n = 0; n < 20; n++) await sender.send({ topic: `other-${n}`, value: '' })
         await sender.send({ topic: 'jobs', value: 'after' })
         await transaction?.commit()
-        t.same(await valuesOf(client.consumer(whole)), ['before', 'after'])
+        t.same(await valuesOf(client.consumer(wholeTopic)), ['before', 'after'])
       })
     },
   )

@@ -7,6 +7,7 @@ import { Reader } from '../../src/base/bytes.ts'
 import { Writer } from '../../src/base/writer.ts'
 import { ApiVersions } from '../../src/protocol/apis/api-versions.ts'
 import { startBroker } from '../support/process-cluster.ts'
+import { whole } from '../support/whole.ts'
 import { readAll, values } from './contract/context.ts'
 import { createClient, warningLogger } from './create-client.ts'
 import { failure } from './failure.ts'
@@ -82,13 +83,16 @@ for (const [release, versions] of Object.entries(releases)) {
       const read: string[] = []
       for await (const { value } of consumer) {
         if (read.push(String(value)) < 3) continue
-        t.match(await admin.describeGroup(groupId), { type: 'classic', members: [{ clientId: 'lograft' }] })
+        t.match(
+          await admin.describeGroup(groupId),
+          whole({ type: 'classic', members: [{ clientId: 'lograft' }] }),
+        )
         await consumer.commit()
         break
       }
       await consumer.close()
       t.strictSame(read, ['plain', 'committed', 'last'])
-      t.match(await admin.committedOffsets(groupId), [{ topic, partition: 0, offset: Number }])
+      t.match(await admin.committedOffsets(groupId), whole([{ topic, partition: 0, offset: Number }]))
       t.ok((await admin.listGroups()).some((group) => group.groupId === groupId))
       const all = client.consumer({
         topics: [topic],

@@ -5,6 +5,7 @@ import t from 'tap'
 import type { Row } from '../../src/config/row.ts'
 import { table } from '../../src/config/table.ts'
 import { Node } from '../support/node.ts'
+import { whole } from '../support/whole.ts'
 import { clientFor, clusterFor } from '../testkit/embedded/fixture.ts'
 
 function extremesOf(row: Row<unknown>): string[] {
@@ -70,6 +71,6 @@ t.test('brokers connect to each other with the largest socket.request.max.bytes'
     await clientFor(t, cluster)
       .admin()
       .createTopics([{ name: 'orders', replicationFactor: 3 }]),
-    [{ name: 'orders' }],
+    whole([{ name: 'orders' }]),
   )
 })

@@ -2,6 +2,7 @@
 import t from 'tap'
 import { type AddressFlags, clientListeners, primaryOf } from '../../src/config/listeners.ts'
 import { Settings } from '../../src/config/settings.ts'
+import { whole } from '../support/whole.ts'
 
 const at = (host: string, port: number) => ({ host, port })
 
@@ -42,7 +43,7 @@ t.test('every listener except those of controllers is for clients', async (t) =>
 })
 
 t.test('IPv6 addresses, and no listeners at all', async (t) => {
-  t.match(listenersOf({ listeners: 'PLAINTEXT://[::1]:9092' }), [at('::1', 9092)])
+  t.match(listenersOf({ listeners: 'PLAINTEXT://[::1]:9092' }), whole([at('::1', 9092)]))
   const standard = [{ name: 'PLAINTEXT', protocol: 'PLAINTEXT', ...at('127.0.0.1', 9092), advertised: null }]
   t.strictSame(listenersOf({}), standard)
   t.strictSame(listenersOf({ listeners: 'CONTROLLER://:9093' }), standard)
@@ -58,7 +59,7 @@ t.test('flags override the primary listener, and --host also fills in empty host
       ['10.0.0.1', 9094, at('example.test', 9094)],
     ],
   )
-  t.match(listenersOf({ listeners: 'SSL://:9093' }, { port: 1 }), [{ protocol: 'SSL', port: 1 }])
+  t.match(listenersOf({ listeners: 'SSL://:9093' }, { port: 1 }), whole([{ protocol: 'SSL', port: 1 }]))
   const secured = { listeners: 'SSL://:9093,SASL_SSL://:9094' }
   t.throws(() => listenersOf(secured, { port: 1 }), /--port is ambiguous with the listeners SSL, SASL_SSL/)
   t.throws(() => listenersOf(secured, { advertised: at('a', 1) }), /--advertised is ambiguous/)

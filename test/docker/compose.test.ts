@@ -10,6 +10,7 @@ import { parse } from 'yaml'
 import { nodeWorld } from '../../src/io/node-world.ts'
 import { openS3Store } from '../../src/remote/stores/s3/open-s3.ts'
 import { isolatedAwsEnv } from '../support/s3-servers.ts'
+import { whole } from '../support/whole.ts'
 import { Container, type Image } from './container.ts'
 import { assembleImage, baseImage } from './dockerfile.ts'
 import { Host } from './host.ts'
@@ -75,10 +76,13 @@ t.test('compose.yaml', { skip, timeout }, async (t) => {
       new Set(['127.0.0.1']),
     )
     t.strictSame(serviceOf('lograft-1').build, { context: process.cwd(), dockerfile: 'docker/Dockerfile' })
-    t.match(configOf([], { LOGRAFT_BIND: '192.0.2.1', LOGRAFT_HOST: 'kafka.test' })['lograft-2'], {
-      environment: { LOGRAFT_ADVERTISED_LISTENERS: 'HOST://kafka.test:29092' },
-      ports: [{ host_ip: '192.0.2.1' }, { host_ip: '127.0.0.1' }],
-    })
+    t.match(
+      configOf([], { LOGRAFT_BIND: '192.0.2.1', LOGRAFT_HOST: 'kafka.test' })['lograft-2'],
+      whole({
+        environment: { LOGRAFT_ADVERTISED_LISTENERS: 'HOST://kafka.test:29092' },
+        ports: [{ host_ip: '192.0.2.1' }, { host_ip: '127.0.0.1' }],
+      }),
+    )
   })
 
   await t.test('the S3 server becomes healthy', async () => {

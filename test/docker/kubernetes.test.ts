@@ -4,6 +4,7 @@
 /** The life of a StatefulSet. The test acts as its controller, as the kubelet and as the cluster's DNS. */
 import t from 'tap'
 import { Client } from '../../client/client.ts'
+import { whole } from '../support/whole.ts'
 import { assembleImage } from './dockerfile.ts'
 import { Host } from './host.ts'
 import { Records, topic } from './records.ts'
@@ -18,24 +19,30 @@ t.test(
   'the resources select the pods, and nothing makes a pod wait for the readiness of another',
   async (t) => {
     const { labels } = statefulSet.spec.template.metadata
-    t.match(resources, [
-      {
-        kind: 'Service',
-        metadata: { name: statefulSet.spec.serviceName },
-        spec: { clusterIP: 'None', publishNotReadyAddresses: true, selector: labels },
-      },
-      { kind: 'Service', spec: { selector: labels, sessionAffinity: 'ClientIP' } },
-      { kind: 'PodDisruptionBudget', spec: { maxUnavailable: 1, selector: { matchLabels: labels } } },
-      { kind: 'ConfigMap' },
-      { kind: 'StatefulSet', spec: { podManagementPolicy: 'Parallel', selector: { matchLabels: labels } } },
-    ])
+    t.match(
+      resources,
+      whole([
+        {
+          kind: 'Service',
+          metadata: { name: statefulSet.spec.serviceName },
+          spec: { clusterIP: 'None', publishNotReadyAddresses: true, selector: labels },
+        },
+        { kind: 'Service', spec: { selector: labels, sessionAffinity: 'ClientIP' } },
+        { kind: 'PodDisruptionBudget', spec: { maxUnavailable: 1, selector: { matchLabels: labels } } },
+        { kind: 'ConfigMap' },
+        { kind: 'StatefulSet', spec: { podManagementPolicy: 'Parallel', selector: { matchLabels: labels } } },
+      ]),
+    )
   },
 )
 
 t.test('no two pods share a machine', async (t) => {
   const { metadata, spec } = statefulSet.spec.template
   const term = { topologyKey: 'kubernetes.io/hostname', labelSelector: { matchLabels: metadata.labels } }
-  t.match(spec, { affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } } })
+  t.match(
+    spec,
+    whole({ affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } } }),
+  )
 })
 
 t.test('the StatefulSet', { skip, timeout }, async (t) => {

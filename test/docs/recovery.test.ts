@@ -10,6 +10,7 @@ import { BrokerProcess } from '../support/broker-process.ts'
 import { newDirectory } from '../support/directory.ts'
 import { freePorts } from '../support/ports.ts'
 import { until } from '../support/until.ts'
+import { whole } from '../support/whole.ts'
 import { lograft } from '../tools/cli/executable.ts'
 import { filled, Processes } from '../tools/recovery/processes.ts'
 
@@ -162,7 +163,7 @@ const scenarios: Record<string, (t: Test, runNext: RunNext) => Promise<void>> = 
         found.push(one)
       return found.filter(({ key }) => String(key) === 'k')
     })
-    t.match(records, [{ timestamp: 1e12, headers: { length: 1 } }])
+    t.match(records, whole([{ timestamp: 1e12, headers: { length: 1 } }]))
 
     const end = await cluster.withClient(async (client) => {
       const producer = client.producer()

@@ -8,6 +8,7 @@ import { startCluster } from '../../src/testkit/embedded/embedded.ts'
 import { blocksOf } from '../client/pages.ts'
 import { openStock } from '../client/table/fixture.ts'
 import { root } from '../runner/tiers.ts'
+import { whole } from '../support/whole.ts'
 import { compilePrograms } from './page-programs.ts'
 import { lograftFor, quote, runPage } from './page-shell.ts'
 
@@ -51,5 +52,5 @@ t.test('the recipe for renaming keeps the state of a later version whose events 
   t.equal(await runPage(t, reference, { lograft: lograftFor(cluster.bootstrap) }, 0), 3)
   t.equal((await cluster.records('stock')).length, 1)
   t.equal((await open('inventory')).get('lamp'), 1001)
-  t.match(await client.snapshots.series('stock'), [{ name: 'inventory', version: 2 }])
+  t.match(await client.snapshots.series('stock'), whole([{ name: 'inventory', version: 2 }]))
 })

@@ -7,6 +7,7 @@ import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import t from 'tap'
 import type * as Testing from '../../src/testkit/simulate/testing.ts'
+import { whole } from '../support/whole.ts'
 import { copyExample, importExample, type Recipe, skip } from './outbox-project.ts'
 
 interface Session {
@@ -111,7 +112,7 @@ t.test(
       })
     }
     const first = await simulate({ ...quiet, seeds: 2 }, scenario)
-    t.match(first, [{ value: [{ id: 1 }] }, { value: [{ id: 1 }] }])
+    t.match(first, whole([{ value: [{ id: 1 }] }, { value: [{ id: 1 }] }]))
     t.strictSame(await simulate({ ...quiet, seeds: 2 }, scenario), first)
   },
 )
@@ -153,7 +154,7 @@ t.test(
       })
       return [...outcomes, await refused.query('SELECT').catch(String)]
     })
-    t.match(value, [1, 1, /cannot apply options/])
+    t.match(value, whole([1, 1, /cannot apply options/]))
   },
 )
 
@@ -230,7 +231,7 @@ t.test('a database with the host of a connection comes before one for any host',
 t.test('a database that the scenario has not created is pointed out once', { skip }, async (t) => {
   const warnings = t.capture(console, 'warn')
   t.same(await rowCountsAt(['a@primary/shop', 'a@replica/shop']), [1, 1, 1])
-  t.match(warnings.args(), { length: 1, 0: [/replica:5432\/shop gets a database of its own/] })
+  t.match(warnings.args(), whole({ length: 1, 0: [/replica:5432\/shop gets a database of its own/] }))
 })
 
 t.test('an open transaction does not block a different database', { skip }, async (t) => {

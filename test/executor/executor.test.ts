@@ -6,6 +6,7 @@ import type { Log } from '../../src/log/log.ts'
 import type { Replica } from '../../src/replica/replica.ts'
 import { Cluster } from '../replica/cluster.ts'
 import { Broker, holdSyncs } from '../replica/fixture.ts'
+import { whole } from '../support/whole.ts'
 import { type Change, type Counters, counters } from './counters.ts'
 
 const settings: ExecutorSettings = {
@@ -287,7 +288,7 @@ t.test('a machine that breaks its own rules stops, and says so', async (t) => {
   t.equal(executor.isReady, false)
   t.match(
     broker.events.filter(({ event }) => event === 'machine.failed'),
-    [{ message: /a bug of the machine/, machine: 'counters' }],
+    whole([{ message: /a bug of the machine/, machine: 'counters' }]),
   )
 })
 
@@ -304,10 +305,13 @@ t.test('a proposal that is refused is not in the state', async (t) => {
   const both = Promise.allSettled([first, second])
   await broker.clock.advance(0)
   await syncs.release()
-  t.match(await both, [
-    { status: 'rejected', reason: { code: 'NOT_COORDINATOR' } },
-    { status: 'rejected', reason: { code: 'NOT_COORDINATOR' } },
-  ])
+  t.match(
+    await both,
+    whole([
+      { status: 'rejected', reason: { code: 'NOT_COORDINATOR' } },
+      { status: 'rejected', reason: { code: 'NOT_COORDINATOR' } },
+    ]),
+  )
   await syncs.release()
   t.equal(executor.isReady, true, 'it goes on from what is committed')
   t.equal(executor.query(total('x')), 1, 'the first was in the log, and took effect after all')

@@ -22,6 +22,7 @@ import {
 import { append, Bench, batchAt, directory, flush, segmentPath, startEpoch } from '../log/fixture.ts'
 import { Node } from '../support/node.ts'
 import { settingsOf } from '../support/settings.ts'
+import { whole } from '../support/whole.ts'
 import { sealBatch } from './batches.ts'
 
 /** With a valid checksum, and a byte too many in its last record. */
@@ -62,11 +63,14 @@ t.test('an error message that quotes the longest name fits into its response', a
   const name = 'x'.repeat(32_767)
   const topic = { name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }
   const created = await node.ask(CreateTopics, { topics: [topic, topic], timeoutMs: 1000 })
-  t.match(created.topics, [{ errorMessage: /^topic 'x+\.\.\.x+' is named more than once/ }])
+  t.match(created.topics, whole([{ errorMessage: /^topic 'x+\.\.\.x+' is named more than once/ }]))
   const users = await node.ask(DescribeUserScramCredentials, { users: [{ name }] })
-  t.match(users.results, [{ errorMessage: /does not exist/ }])
+  t.match(users.results, whole([{ errorMessage: /does not exist/ }]))
   await node.commit('g', 'a', 0)
-  t.match((await node.ask(DescribeGroups, { groups: [name] }, 6)).groups, [{ errorMessage: /not found/ }])
+  t.match(
+    (await node.ask(DescribeGroups, { groups: [name] }, 6)).groups,
+    whole([{ errorMessage: /not found/ }]),
+  )
 })
 
 t.test('ListOffsets by time on a damaged segment returns a storage error', async (t) => {

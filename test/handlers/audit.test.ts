@@ -2,6 +2,7 @@ import t from 'tap'
 import { AlterUserScramCredentials } from '../../src/protocol/apis/alter-user-scram-credentials.ts'
 import { CreateTopics } from '../../src/protocol/apis/create-topics.ts'
 import { IncrementalAlterConfigs } from '../../src/protocol/apis/incremental-alter-configs.ts'
+import { whole } from '../support/whole.ts'
 import { accessCases } from './security/access-cases.ts'
 import { populate } from './security/populate.ts'
 import { grant, startSecured } from './security/secured.ts'
@@ -16,16 +17,19 @@ async function audited(act: () => Promise<unknown>) {
 }
 
 t.test('a change is logged with its author, request and result', async (t) => {
-  t.match(await audited(() => admin.createTopic('orders', 2, { 'retention.ms': '5000' })), [
-    {
-      ...{ level: 'info', event: 'audit.change', action: 'CreateTopics' },
-      ...{ principal: 'User:admin', address: '10.0.0.1', listener: 'CLIENTS' },
-      request: {
-        topics: [{ name: 'orders', numPartitions: 2, configs: [{ name: 'retention.ms', value: '5000' }] }],
+  t.match(
+    await audited(() => admin.createTopic('orders', 2, { 'retention.ms': '5000' })),
+    whole([
+      {
+        ...{ level: 'info', event: 'audit.change', action: 'CreateTopics' },
+        ...{ principal: 'User:admin', address: '10.0.0.1', listener: 'CLIENTS' },
+        request: {
+          topics: [{ name: 'orders', numPartitions: 2, configs: [{ name: 'retention.ms', value: '5000' }] }],
+        },
+        response: { topics: [{ name: 'orders', error: 'NONE' }] },
       },
-      response: { topics: [{ name: 'orders', error: 'NONE' }] },
-    },
-  ])
+    ]),
+  )
   t.strictSame(await audited(() => admin.createTopic('orders')), [], 'nothing has changed')
   const topics = [{ name: 'dry', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }]
   t.strictSame(await audited(() => admin.ask(CreateTopics, { topics, validateOnly: true })), [])
@@ -96,9 +100,12 @@ t.test('no secret is logged, not even with a change that succeeds', async (t) =>
     await admin.ask(AlterUserScramCredentials, { deletions: [], upsertions })
   })
   t.notMatch(JSON.stringify(events), /hunter2/)
-  t.match(events[1], {
-    request: { upsertions: [{ name: 'u', salt: '[hidden]', saltedPassword: '[hidden]' }] },
-  })
+  t.match(
+    events[1],
+    whole({
+      request: { upsertions: [{ name: 'u', salt: '[hidden]', saltedPassword: '[hidden]' }] },
+    }),
+  )
 })
 
 t.test('every entry of a large request is logged, in events of bounded size', async (t) => {
@@ -109,11 +116,14 @@ t.test('every entry of a large request is logged, in events of bounded size', as
     ['1/3', '2/3', '3/3'],
   )
   t.equal(JSON.stringify(events).match(/topic\d+/g)?.length, 250)
-  t.match(events[0], {
-    request: {
-      creations: Array(100).fill({ resourceType: 'Topic', operation: 'Read', permissionType: 'Allow' }),
-    },
-  })
+  t.match(
+    events[0],
+    whole({
+      request: {
+        creations: Array(100).fill({ resourceType: 'Topic', operation: 'Read', permissionType: 'Allow' }),
+      },
+    }),
+  )
 })
 
 t.test('a flood of denials is summarized, and hides nobody else', async (t) => {
@@ -126,30 +136,33 @@ t.test('a flood of denials is summarized, and hides nobody else', async (t) => {
     await node.clock.advance(10_000)
   })
   t.equal(events.length, 13)
-  t.match(events.slice(10), [
-    {
-      ...{
-        level: 'warn',
-        event: 'audit.denied',
-        action: 'Produce',
-        operation: 'Write',
-        resourceName: 'orders',
-        reason: 'acl',
+  t.match(
+    events.slice(10),
+    whole([
+      {
+        ...{
+          level: 'warn',
+          event: 'audit.denied',
+          action: 'Produce',
+          operation: 'Write',
+          resourceName: 'orders',
+          reason: 'acl',
+        },
+        message:
+          /^User:bob from 10.0.0.1 was denied Write on Topic 'orders' \(Produce\): the ACL "Deny User:bob from \* to Write/,
       },
-      message:
-        /^User:bob from 10.0.0.1 was denied Write on Topic 'orders' \(Produce\): the ACL "Deny User:bob from \* to Write/,
-    },
-    {
-      event: 'audit.denied.summary',
-      principal: 'User:ann',
-      count: 990,
-      denials: { 'Metadata: Describe on Topic': 990 },
-    },
-    { event: 'audit.denied.summary', principal: 'User:bob', count: 2 },
-  ])
+      {
+        event: 'audit.denied.summary',
+        principal: 'User:ann',
+        count: 990,
+        denials: { 'Metadata: Describe on Topic': 990 },
+      },
+      { event: 'audit.denied.summary', principal: 'User:bob', count: 2 },
+    ]),
+  )
   t.match(
     await audited(() => bob.produce('orders', ['a'])),
-    [{ event: 'audit.denied' }],
+    whole([{ event: 'audit.denied' }]),
     'the next window logs it again',
   )
 })

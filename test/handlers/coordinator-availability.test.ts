@@ -2,6 +2,7 @@
 /** A list of groups or transactions is complete, or it is an error. */
 import t from 'tap'
 import { SimulatedCluster } from '../support/simulated-cluster.ts'
+import { whole } from '../support/whole.ts'
 
 /** Commits an offset of group `billing` and starts transactional id `pay`. Resolves with the internal topics. */
 async function useCoordinators(cluster: SimulatedCluster) {
@@ -43,8 +44,8 @@ t.test('listings are complete right after any one of three brokers has crashed',
       await cluster.withClient(async (client) => {
         const admin = client.admin()
         const [groups, transactions] = await Promise.all([admin.listGroups(), admin.listTransactions()])
-        t.match(groups, [{ groupId: 'billing' }])
-        t.match(transactions, [{ transactionalId: 'pay' }])
+        t.match(groups, whole([{ groupId: 'billing' }]))
+        t.match(transactions, whole([{ transactionalId: 'pay' }]))
       })
       await cluster.start(id)
     }

@@ -12,6 +12,7 @@ import { NodeDisk } from '../../src/io/node-disk.ts'
 import { PageCacheCalls } from '../../src/io/page-cache-calls.ts'
 import { newDirectory } from '../support/directory.ts'
 import { until } from '../support/until.ts'
+import { whole } from '../support/whole.ts'
 import { imitating } from './imitating.ts'
 
 const root = newDirectory(t)
@@ -73,7 +74,7 @@ t.test('a thread in which a descriptor names a different file is not used', asyn
     direct.limitWaits(1000, (cause) => failures.push(cause)),
   )
   await until('the failure', () => failures.length > 0)
-  t.match(failures, [{ message: /do not share file descriptors/ }])
+  t.match(failures, whole([{ message: /do not share file descriptors/ }]))
   t.equal(
     imitating('linux', { statSync() {} }, () => direct.stat(root)),
     null,

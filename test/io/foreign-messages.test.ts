@@ -8,6 +8,7 @@ import { baseImageNode } from '../docker/tools.ts'
 import { notInstalled } from '../install/cache.ts'
 import { newDirectory } from '../support/directory.ts'
 import { executable, nextLine, spawnServer, stop } from '../support/processes.ts'
+import { whole } from '../support/whole.ts'
 
 const timeout = 120_000
 t.setTimeout(3 * timeout)
@@ -87,5 +88,5 @@ t.test('the messages of a preloaded agent are neither tasks nor outcomes', { tim
 t.test('a broker that cannot start threads warns, and does without them', { timeout }, async (t) => {
   const logged = await useThreads(t, [process.execPath, '--require', broken], {}, 0)
   const warnings = logged.split('\n').filter((line) => /thread\.failed.*no threads here/.test(line))
-  t.match(warnings.slice(0, 4), [/file calls/, /registry/, /records/, /validates batches/])
+  t.match(warnings.slice(0, 4), whole([/file calls/, /registry/, /records/, /validates batches/]))
 })

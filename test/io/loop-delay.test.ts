@@ -2,6 +2,7 @@ import t from 'tap'
 import { LoopDelay, type LoopWindow } from '../../src/io/loop-delay.ts'
 import { NodeClock } from '../../src/io/node-clock.ts'
 import { type CpuTime, cpuTime } from '../../src/io/node-cpu.ts'
+import { whole } from '../support/whole.ts'
 
 /** Time passes when the test says so, and timers may fire late. */
 class BusyClock {
@@ -77,7 +78,7 @@ t.test('a stall shows in the delays, with the share that was a lack of CPU', asy
   t.match(loop.recent, { p50Ms: 0, maxMs: 100 }, 'the current window counts until one is complete')
   t.same(windows, [])
   busy(60)
-  t.match(windows, [{ p50Ms: 0, maxMs: 100, ownMaxMs: 30, cpu: { usedMs: 20, waitedMs: 70 } }])
+  t.match(windows, whole([{ p50Ms: 0, maxMs: 100, ownMaxMs: 30, cpu: { usedMs: 20, waitedMs: 70 } }]))
   busy(200)
   t.equal(windows.length, 3)
   t.match(loop.recent, { maxMs: 0 }, 'the last window had no stall')

@@ -10,6 +10,7 @@ import { Settings } from '../../src/config/settings.ts'
 import { NodeNet } from '../../src/io/node-net.ts'
 import { startBroker } from '../../src/main.ts'
 import { newDirectory } from '../support/directory.ts'
+import { whole } from '../support/whole.ts'
 
 const hasIpv6 = Object.values(networkInterfaces()).some((all) =>
   all?.some(({ address }) => address === '::1'),
@@ -63,7 +64,7 @@ t.test('a port that is taken on 127.0.0.1 is served on ::1, with a warning', { s
   const taken = await net.listen({ host: '127.0.0.1', port: 0 }, () => {})
   const warned = once(process, 'warning')
   const served = await net.listen({ host: 'localhost', port: taken.port }, (accepted) => accepted.destroy())
-  t.match(await warned, [{ message: /is taken on 127.0.0.1/ }])
+  t.match(await warned, whole([{ message: /is taken on 127.0.0.1/ }]))
   await t.resolves(once(connect({ host: '::1', port: taken.port }).resume(), 'close'))
   await Promise.all([taken.close(), served.close()])
 })

@@ -6,6 +6,7 @@ import { acceptTls, connectTls, type HandshakeObserver, type TlsConnection } fro
 import { nodeWorld } from '../../src/io/node-world.ts'
 import type { Connection } from '../../src/io/world.ts'
 import { CertificateAuthority } from '../support/certificates.ts'
+import { whole } from '../support/whole.ts'
 
 /** Sets the flag when it has sent its part of the handshake, and reports how the connection ends. */
 const client = `
@@ -30,7 +31,7 @@ t.test('a busy broker still sends the alert to a client without a certificate', 
   })
   t.teardown(() => listening.close())
   const worker = new Worker(client, { eval: true, workerData: { port: listening.port, ca, flag } })
-  t.match(await once(worker, 'message'), [/ALERT_CERTIFICATE_REQUIRED/])
+  t.match(await once(worker, 'message'), whole([/ALERT_CERTIFICATE_REQUIRED/]))
 })
 
 const authority = new CertificateAuthority()

@@ -4,6 +4,7 @@ import { closeSync, openSync } from 'node:fs'
 import t from 'tap'
 import { NodeDisk } from '../../src/io/node-disk.ts'
 import { PageCacheCalls } from '../../src/io/page-cache-calls.ts'
+import { whole } from '../support/whole.ts'
 
 const skip = process.platform !== 'linux' && 'platform: not Linux'
 
@@ -25,6 +26,6 @@ t.test('only a large read widens the readahead', { skip }, async (t) => {
   await file.readAsync(Buffer.alloc(4096), 0)
   t.strictSame(results(), [])
   t.equal(await file.readAsync(Buffer.alloc(1e6), 0), 1e6)
-  t.match(results(), [{ returned: true }])
+  t.match(results(), whole([{ returned: true }]))
   file.close()
 })

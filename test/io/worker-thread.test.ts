@@ -13,6 +13,7 @@ import { leastLoaded } from '../../src/broker/partitions/validation-threads.ts'
 import { threadFile } from '../../src/io/package-files.ts'
 import { WorkerThread } from '../../src/io/worker-thread.ts'
 import { until } from '../support/until.ts'
+import { whole } from '../support/whole.ts'
 
 const file = threadFile('records/recompression-thread.js')
 
@@ -61,7 +62,7 @@ t.test('closeWhenIdle releases the callers, and does not interrupt a task', asyn
   const outcomes = Promise.all([thread.run('first', []), thread.run('second', [])])
   thread.closeWhenIdle()
   t.same([await outcomes, thread.load], [[null, null], Infinity])
-  t.match(await once(channel, 'message'), [{ data: 'completed' }])
+  t.match(await once(channel, 'message'), whole([{ data: 'completed' }]))
 })
 
 t.test('an outcome reaches its own task, also out of order or repeated', async (t) => {
@@ -82,7 +83,7 @@ t.test('a thread that cannot start is reported once, with the cause', async (t) 
     const thread = new WorkerThread(program, 'test', ({ message }) => failures.push(message))
     t.strictSame([await thread.run(1, []), await thread.run(2, []), thread.load], [null, null, Infinity])
   }
-  t.match(failures, [/missing.js is missing/, /^broken$/])
+  t.match(failures, whole([/missing.js is missing/, /^broken$/]))
 })
 
 t.test('a thread that is late gets no tasks until it has started', async (t) => {
@@ -98,7 +99,7 @@ t.test('a thread that is late gets no tasks until it has started', async (t) => 
     gate.postMessage('open')
     return (await thread.run(3, [])) === 30
   })
-  t.match(failures, [/has not started within/])
+  t.match(failures, whole([/has not started within/]))
 })
 
 t.test('after one thread is late, the next batch does not wait for another', async (t) => {

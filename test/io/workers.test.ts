@@ -1,6 +1,7 @@
 import t, { type Test } from 'tap'
 import { nodeWorld } from '../../src/io/node-world.ts'
 import { queuedTasksMax, type TaskFailed, Workers } from '../../src/io/workers.ts'
+import { whole } from '../support/whole.ts'
 import { sampleProgram as program, SampleError } from './sample-tasks.ts'
 
 const reasonOf = (task: Promise<unknown>) => task.catch((error: TaskFailed) => error.reason)
@@ -36,7 +37,7 @@ t.test('a program that cannot load on its thread runs inline, with one warning',
   )
   const unloadable = { ...program, path: '../test/io/unloadable-tasks.js' }
   for (let tasks = 0; tasks < 2; tasks++) t.equal(await workers.run(unloadable, 'threadId', null), 0)
-  t.match(events, [{ event: 'thread.failed', message: /sample.*a package is missing/ }])
+  t.match(events, whole([{ event: 'thread.failed', message: /sample.*a package is missing/ }]))
 })
 
 t.test('a task that ends its thread or times out fails alone', async (t) => {

@@ -2,6 +2,7 @@
 /** The log is truncated, appended to or loses its power between any two steps of advanceLogStart. */
 import t from 'tap'
 import type { Log } from '../../src/log/log.ts'
+import { whole } from '../support/whole.ts'
 import { append, Bench, directory, flush, readAll, segmentPath, startEpoch } from './fixture.ts'
 
 t.test('a truncation in the middle removes nothing that is appended afterwards', async (t) => {
@@ -33,7 +34,7 @@ t.test('a truncation in the middle removes nothing that is appended afterwards',
     const again = await bench.open()
     t.match(
       (await readAll(again)).map(({ offset, epoch }) => [offset, epoch]),
-      [...Array.from({ length: third - second }, (_, i) => [second + i, 1]), [third, 2]],
+      whole([...Array.from({ length: third - second }, (_, i) => [second + i, 1]), [third, 2]]),
       `after ${steps} steps`,
     )
     await again.close()
@@ -102,10 +103,10 @@ t.test('what is appended while the journal is compacted is kept', async (t) => {
     const again = await bench.open()
     t.match(
       (await readAll(again)).map(({ offset, epoch }) => [offset, epoch]),
-      [
+      whole([
         [end - 1, lastEpoch],
         [end, lastEpoch + 1],
-      ],
+      ]),
       `after ${steps} steps`,
     )
     await again.close()

@@ -4,6 +4,7 @@
 import t from 'tap'
 import type { Log, NewStart } from '../../src/log/log.ts'
 import type { DiskOperation } from '../../src/testkit/world/sim-disk.ts'
+import { whole } from '../support/whole.ts'
 import { append, Bench, flush, readAll, startEpoch, votersControlEntry } from './fixture.ts'
 
 const start: NewStart = {
@@ -37,14 +38,21 @@ t.test('the old records are gone, and appends continue at the new start', async 
     if (how !== 'now') log = await bench.open()
     t.match(
       log,
-      { start: 100, end: 100, endPosition: 130, durablePosition: 130, lastEpoch: 7, segmentSummaries: [] },
+      whole({
+        start: 100,
+        end: 100,
+        endPosition: 130,
+        durablePosition: 130,
+        lastEpoch: 7,
+        segmentSummaries: [],
+      }),
       how,
     )
     t.equal(log.epochBefore(130), 7, how)
     t.equal(log.producers.size, 0, how)
     t.match(
       log.controlEntriesBetween(0, 999).map(({ controlEntry }) => controlEntry),
-      [start.voters],
+      whole([start.voters]),
       how,
     )
   }
@@ -58,7 +66,7 @@ t.test('the old records are gone, and appends continue at the new start', async 
   await log.advanceLogStart(102)
   t.match(
     log.controlEntriesBetween(0, 131).map(({ controlEntry }) => controlEntry.kind),
-    ['voters', 'epochStart'],
+    whole(['voters', 'epochStart']),
   )
 })
 
@@ -224,7 +232,7 @@ t.test('control entries that a full disk kept from the old journal do not reach 
   await flush(log)
   bench.losePower()
   const controlEntries = (await bench.open()).controlEntriesBetween(0, 999)
-  t.match(controlEntries, [{ controlEntry: start.voters }, { epoch: 9 }])
+  t.match(controlEntries, whole([{ controlEntry: start.voters }, { epoch: 9 }]))
   t.equal(controlEntries.length, 2)
 })
 

@@ -4,6 +4,7 @@ import t from 'tap'
 import { Faulted } from '../../src/base/errors.ts'
 import type { Log } from '../../src/log/log.ts'
 import type { DiskOperation } from '../../src/testkit/world/sim-disk.ts'
+import { whole } from '../support/whole.ts'
 import { fixedSpace } from './fixed-space.ts'
 import { readAll, recordsOf } from './fixture.ts'
 import { type Partition, Store, type StoreOptions } from './wal/fixture.ts'
@@ -104,7 +105,7 @@ t.test('what a reader has got does not change when the ring is reused', async (t
   await store.rounds(1)
   const { batches } = await store.first.log.read(2, { boundOffset: 4, maxBytes: mebibyte, minOne: true })
   await store.rounds(50)
-  t.match(batches.flatMap(recordsOf), [{ value: 'v2' }, { value: 'v3' }])
+  t.match(batches.flatMap(recordsOf), whole([{ value: 'v2' }, { value: 'v3' }]))
 })
 
 t.test('pinned batches that are only in memory stay readable after the log is discarded', async (t) => {

@@ -12,6 +12,7 @@ import {
   storedProgress,
 } from '../../src/machines/share-state/state.ts'
 import { packRecords } from '../../src/machines/share-state/waiting-records.ts'
+import { whole } from '../support/whole.ts'
 
 const id = { groupId: 'g', topicId: '11111111-1111-4111-8111-111111111111', index: 0 }
 const open = { type: 'openShareState', ...id, topic: 'jobs', leaderEpoch: 1, initialOffset: 0 } as const
@@ -53,6 +54,6 @@ t.test('a new owner drops the waiting and archiving records that the log has los
     archiving: [{ firstOffset: 3, lastOffset: 6, deliveryCount: 1, isRejected: true }],
   })
   const kept = { endOffset: 5, archiving: [{ firstOffset: 3, lastOffset: 4 }] }
-  t.match(run({ ...open, replaces: 1, intactEnd: 5 }).reply, { ...kept, waitingCount: 1 })
-  t.match(storedProgress(state, id), { ...kept, waiting: { size: 1 } })
+  t.match(run({ ...open, replaces: 1, intactEnd: 5 }).reply, whole({ ...kept, waitingCount: 1 }))
+  t.match(storedProgress(state, id), whole({ ...kept, waiting: { size: 1 } }))
 })

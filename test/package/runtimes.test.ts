@@ -16,6 +16,7 @@ import { root } from '../runner/tiers.ts'
 import { temporaryDirectory } from '../security/tls/fixture.ts'
 import { environment } from '../support/processes.ts'
 import { until } from '../support/until.ts'
+import { whole } from '../support/whole.ts'
 import { skipRuntimes as skip } from './installed.ts'
 
 const directory = join(toolsDirectory, 'runtimes')
@@ -57,10 +58,7 @@ for (const [name, { command, refused }] of Object.entries(runtimes)) {
     t.equal(outcomes.length, 10)
     const failed = outcomes.filter((line) => !line.endsWith(': passed'))
     t.equal(failed.length, refused.length, 'no other step fails', { failed, stderr })
-    t.match(
-      failed,
-      refused.map((step) => new RegExp(`^${step}: .*cannot use TLS: ${name}`)),
-    )
+    t.match(failed, whole(refused.map((step) => new RegExp(`^${step}: .*cannot use TLS: ${name}`))))
   })
 
   t.test(`${name} runs lograft start, until SIGTERM`, { skip, timeout }, async (t) => {

@@ -1,6 +1,7 @@
 import t from 'tap'
 import type { RequestOrigin } from '../../src/base/request-origin.ts'
 import type { Connection } from '../../src/io/world.ts'
+import { whole } from '../support/whole.ts'
 import { heartbeat, type Node, numbersOf, SimulatedPeers } from './fixture.ts'
 
 const origin = { listener: 'HTTP', principal: 'User:alice', address: '192.0.2.7' }
@@ -28,7 +29,7 @@ t.test(
     const accepted = serve(two)
     const near = (await forward(cluster, one, 2)) as Connection
     await forward(cluster, one, 2)
-    t.match(accepted, [{ origin }, { origin }])
+    t.match(accepted, whole([{ origin }, { origin }]))
     const far = accepted[0]?.connection as Connection
     far.onData = (chunk) => void far.write([Buffer.from(String(chunk).toUpperCase())])
     const received: string[] = []
@@ -85,7 +86,7 @@ t.test('forwarded connections close when the peer is lost', async (t) => {
   near.onClose = (fault) => void faults.push(fault)
   cluster.net.isolate(two.peer.host)
   await cluster.clock.advance(5000)
-  t.match(faults, [{ source: 'net', message: /no response for/ }])
+  t.match(faults, whole([{ source: 'net', message: /no response for/ }]))
   t.equal(faults.length, 1)
   await cluster.close(one, two)
 })

@@ -2,6 +2,7 @@ import t from 'tap'
 import { beginFrame, endFrame } from '../../src/peers/frames.ts'
 import { frameKinds, peerVersions, prefixBytes } from '../../src/protocol/peer/frame.ts'
 import { hello, refusalReasons } from '../../src/protocol/peer/handshake.ts'
+import { whole } from '../support/whole.ts'
 import { clusterId, diskIdOf, heartbeat, SimulatedPeers } from './fixture.ts'
 
 t.test(
@@ -12,9 +13,10 @@ t.test(
     const two = await cluster.node({ id: 2, clusterId: 'c2' })
     one.network.setPeers([two.peer])
     await cluster.clock.advance(1000)
-    t.match(two.events, [
-      { level: 'error', event: 'peer.refused', message: /started without --voters.*stop it/ },
-    ])
+    t.match(
+      two.events,
+      whole([{ level: 'error', event: 'peer.refused', message: /started without --voters.*stop it/ }]),
+    )
   },
 )
 
@@ -68,10 +70,11 @@ t.test('a broker at the address of another one is refused', async (t) => {
   one.network.setPeers([two.peer, { ...two.peer, id: 5 }])
   two.network.setPeers([one.peer])
   await cluster.clock.advance(3000)
-  t.match(one.messagesOf('peer.refused'), [
-    /refuses a broker at n2|node 5 at n2:\d+ refuses this broker: it is not the broker/,
-  ])
-  t.match(two.messagesOf('peer.refused'), [/node 1 expects node 5, and this is 2/])
+  t.match(
+    one.messagesOf('peer.refused'),
+    whole([/refuses a broker at n2|node 5 at n2:\d+ refuses this broker: it is not the broker/]),
+  )
+  t.match(two.messagesOf('peer.refused'), whole([/node 1 expects node 5, and this is 2/]))
   t.ok(one.network.isConnected(2))
   await cluster.close(one, two)
 })
@@ -149,8 +152,9 @@ t.test('two releases use the newest version that both support, or none', async (
   const refused = await sendHello(8, 9)
   t.equal(refused[prefixBytes], frameKinds.refusal)
   t.equal(refused[prefixBytes + 1], refusalReasons.version)
-  t.match(one.messagesOf('peer.refused'), [
-    /it supports versions 8 to 9 of the peer protocol, and this broker/,
-  ])
+  t.match(
+    one.messagesOf('peer.refused'),
+    whole([/it supports versions 8 to 9 of the peer protocol, and this broker/]),
+  )
   await cluster.close(one)
 })

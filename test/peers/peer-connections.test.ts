@@ -1,4 +1,5 @@
 import t from 'tap'
+import { whole } from '../support/whole.ts'
 import { append, batch, connectAll, heartbeat, numbersOf, SimulatedPeers } from './fixture.ts'
 
 t.test('messages to a slow peer are dropped beyond a bound, and sent again when there is room', async (t) => {
@@ -17,7 +18,7 @@ t.test('messages to a slow peer are dropped beyond a bound, and sent again when 
     `${waitingMax} bytes of ${2000 * batch.length}`,
   )
   t.equal(one.lost.length, 0, 'the replicas are not told before there is room')
-  t.match(one.messagesOf('peer.slow'), [/node 2 is too slow/])
+  t.match(one.messagesOf('peer.slow'), whole([/node 2 is too slow/]))
   await cluster.clock.advance(6000)
   t.same(one.lost, [2])
   const dropped = one.network.peers[0]?.droppedMessages ?? 0
@@ -64,7 +65,7 @@ t.test('a batch that is too large for the peer is reported, and others are sent'
   const large = Array.from({ length: 30 }, () => batch)
   for (let i = 0; i < 3; i++) one.network.send(2, [append(1, large), append(2)])
   await cluster.clock.advance(500)
-  t.match(one.messagesOf('peer.oversized'), [/larger than node 2 accepts/])
+  t.match(one.messagesOf('peer.oversized'), whole([/larger than node 2 accepts/]))
   t.same(numbersOf(two), [2, 2, 2])
   t.ok(one.network.isConnected(2))
   await cluster.close(one, two)

@@ -4,6 +4,7 @@ import type { Connection } from '../../src/io/world.ts'
 import { emptyFrame } from '../../src/peers/frames.ts'
 import { UnsupportedCall } from '../../src/peers/unsupported-call.ts'
 import { frameKinds } from '../../src/protocol/peer/frame.ts'
+import { whole } from '../support/whole.ts'
 import { append, connectAll, heartbeat, SimulatedPeers } from './fixture.ts'
 
 async function errorCodeOf(call: Promise<unknown>): Promise<string> {
@@ -123,7 +124,7 @@ t.test('requests are answered, refused, or time out', async (t) => {
   t.equal((await ask(1, large)).length, large.length + 2, 'in both directions')
   t.equal(await errorCodeOf(ask(2, 'x')), 'NOT_CONTROLLER')
   t.equal(await errorCodeOf(ask(2, '')), 'UNKNOWN_SERVER_ERROR')
-  t.match(two.messagesOf('peer.call.failed'), [/a request of kind 2 from node 1 has failed .*: a bug/])
+  t.match(two.messagesOf('peer.call.failed'), whole([/a request of kind 2 from node 1 has failed .*: a bug/]))
   t.equal(await errorCodeOf(ask(7, '')), 'UNSUPPORTED_VERSION')
   two.network.handle(4, async () => Buffer.alloc(3 << 20))
   t.equal(await errorCodeOf(ask(4, '')), 'MESSAGE_TOO_LARGE')

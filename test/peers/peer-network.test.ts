@@ -3,6 +3,7 @@
 import t from 'tap'
 import type { Net } from '../../src/io/world.ts'
 import { batchOf } from '../replica/fixture.ts'
+import { whole } from '../support/whole.ts'
 import { append, connectAll, heartbeat, numbersOf, peerSettings, SimulatedPeers } from './fixture.ts'
 
 t.test('messages arrive in order on each connection', async (t) => {
@@ -109,7 +110,7 @@ t.test('a broker that comes back at another address is found again', async (t) =
   void two.network.close()
   await cluster.clock.advance(2000)
   t.notOk(one.network.isConnected(2))
-  t.match(one.messagesOf('peer.unreachable'), [/node 2 at n2:\d+ cannot be reached.*: ETIMEDOUT/])
+  t.match(one.messagesOf('peer.unreachable'), whole([/node 2 at n2:\d+ cannot be reached.*: ETIMEDOUT/]))
   cluster.net.powerOn('n2')
   const again = await cluster.node({ id: 2 })
   t.not(again.port, two.port)

@@ -1,6 +1,7 @@
 /** Brokers that share no quorum hardly ping each other, and still learn soon that one of them is gone. */
 import t from 'tap'
 import { TrafficMeter } from '../../bench/scale/traffic-meter.ts'
+import { whole } from '../support/whole.ts'
 import {
   connectAll,
   heartbeat,
@@ -110,7 +111,7 @@ t.test('a connection is not quiet while a call waits for its response', async (t
   await clock.advance(idleTimeoutMs)
   net.cut('n1', 'n3')
   await clock.advance(2 * idleTimeoutMs)
-  t.match(errors, [{ code: 'REQUEST_TIMED_OUT', detail: /connection was lost/ }])
+  t.match(errors, whole([{ code: 'REQUEST_TIMED_OUT', detail: /connection was lost/ }]))
 })
 
 t.test('nor while a forwarded connection depends on it', async (t) => {
@@ -127,5 +128,5 @@ t.test('nor while a forwarded connection depends on it', async (t) => {
   forwarded.onClose = (fault) => void faults.push(fault)
   net.cut('n1', 'n3')
   await clock.advance(2 * idleTimeoutMs)
-  t.match(faults, [{ source: 'net', message: /no response for/ }])
+  t.match(faults, whole([{ source: 'net', message: /no response for/ }]))
 })

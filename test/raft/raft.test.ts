@@ -3,6 +3,7 @@ import t from 'tap'
 import type { EpochStart } from '../../src/raft/log-state.ts'
 import type { Membership } from '../../src/raft/membership.ts'
 import { Raft } from '../../src/raft/raft.ts'
+import { whole } from '../support/whole.ts'
 import { type Entry, Member } from './member.ts'
 import { receivedChunks } from './received-chunks.ts'
 
@@ -138,14 +139,18 @@ t.test('a single voter sends nothing of its epoch before the control entry is du
   raft.step({ type: 'observers', observers: [2], nowMs: 0 })
   const { operations, reads, messages } = raft.ready()
   t.same({ operations, reads }, { operations: [], reads: [] })
-  t.match(messages, [{ to: 2, message: { type: 'appendRequest', entries: null } }], 'the observer is probed')
+  t.match(
+    messages,
+    whole([{ to: 2, message: { type: 'appendRequest', entries: null } }]),
+    'the observer is probed',
+  )
   const from = { type: 'receive', from: 2, nowMs: 0 } as const
   const empty = { type: 'conflict', epoch: 1, from: 4, position: 0, positionEpoch: 0, attempt: 1 } as const
   raft.step({ ...from, message: empty })
   raft.step({ ...from, message: { type: 'appendReply', epoch: 1, matched: 0, durable: 0 } })
   t.same(raft.ready().reads, [])
   raft.step({ type: 'logDurable', position: 4, truncations: 0 })
-  t.match(raft.ready().reads, [{ to: 2, from: 0 }])
+  t.match(raft.ready().reads, whole([{ to: 2, from: 0 }]))
 })
 
 t.test('a member that does not vote never campaigns', async (t) => {
@@ -201,7 +206,7 @@ t.test('a read that ends after the log was trimmed is ignored', async (t) => {
     message: { type: 'conflict', epoch: 2, from: 9, position: 5, positionEpoch: 1, attempt: 1 },
   })
   raft.step({ ...from, message: { type: 'appendReply', epoch: 2, matched: 5, durable: 5 } })
-  t.match(raft.ready().reads, [{ to: 2, from: 5 }])
+  t.match(raft.ready().reads, whole([{ to: 2, from: 5 }]))
   // It catches up another way, all is committed, and the log is trimmed before the read ends.
   raft.step({ type: 'logDurable', position: 10, truncations: 0 })
   raft.step({ ...from, message: { type: 'appendReply', epoch: 2, matched: 10, durable: 10 } })

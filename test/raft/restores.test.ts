@@ -3,6 +3,7 @@ import t from 'tap'
 import type { Message, VoteReply } from '../../src/raft/message.ts'
 import type { RaftOptions } from '../../src/raft/options.ts'
 import { Raft } from '../../src/raft/raft.ts'
+import { whole } from '../support/whole.ts'
 import { emptyMember } from './empty-member.ts'
 import { receivedChunks } from './received-chunks.ts'
 
@@ -120,7 +121,7 @@ void t.test(
 
 void t.test('a stored watermark is no proof that the logs agree', async (t) => {
   const raft = member()
-  t.match(receive(raft, 2, heartbeat(5)), [{ matched: 0 }])
+  t.match(receive(raft, 2, heartbeat(5)), whole([{ matched: 0 }]))
   t.equal(raft.status.isVerified, false)
   const append = {
     type: 'appendRequest',
@@ -157,7 +158,7 @@ void t.test(
     receive(raft, 2, { type: 'voteReply', epoch: 2, preVote: false, granted: true })
     const claim = (matched: number) =>
       receive(raft, 3, { type: 'appendReply', epoch: 2, matched, durable: matched })
-    t.match(claim(15), [{ type: 'aheadOfLeader', matched: 15 }])
+    t.match(claim(15), whole([{ type: 'aheadOfLeader', matched: 15 }]))
     raft.step({ type: 'proposed', count: 9 })
     raft.step({ type: 'logDurable', position: 20, truncations: 0 })
     claim(15)
@@ -182,9 +183,9 @@ void t.test(
         endPosition: 9,
       })
     }
-    t.match(vote(6, 4), [{ granted: false }])
-    t.match(vote(5, 5), [{ granted: false }])
-    t.match(vote(6, 5), [{ granted: true }])
+    t.match(vote(6, 4), whole([{ granted: false }]))
+    t.match(vote(5, 5), whole([{ granted: false }]))
+    t.match(vote(6, 5), whole([{ granted: true }]))
   },
 )
 
@@ -275,9 +276,10 @@ void t.test('a pre-vote that needs a voter in doubt waits for every reachable vo
 void t.test('a voter says that it is in doubt until it has caught up', async (t) => {
   const raft = member({ isInDoubt: true })
   const request = { type: 'voteRequest', epoch: 2, preVote: true, transfer: false } as const
-  t.match(receive(raft, 2, { ...request, lastEpoch: 1, endPosition: 10 }), [
-    { granted: true, isInDoubt: true },
-  ])
+  t.match(
+    receive(raft, 2, { ...request, lastEpoch: 1, endPosition: 10 }),
+    whole([{ granted: true, isInDoubt: true }]),
+  )
   receive(raft, 2, heartbeat(1))
   t.ok(raft.isInDoubt, 'hearing a leader is not enough')
   const append = { type: 'appendRequest', epoch: 1, from: 10, fromEpoch: 1, attempt: 1, entries: '' } as const

@@ -9,6 +9,7 @@ import { allocateScratch } from '../../src/records/scratch.ts'
 import { expandZstd } from '../../src/records/zstd.ts'
 import { huffmanLiterals, withRawLiterals } from '../../src/records/zstd-literals.ts'
 import { expandZstdWasm } from '../../src/records/zstd-wasm.ts'
+import { whole } from '../support/whole.ts'
 import { damagedCopies, fixture, noise, text } from './plain.ts'
 
 const maxBytes = 1 << 19
@@ -105,7 +106,7 @@ t.test('zstd: validation and reading agree on a match beyond the window', async 
 t.test("zstd: a frame cannot use the previous frame's Huffman table", async (t) => {
   const frame = compress('zstd', letters(140_000), 1)
   const [first, second] = huffmanLiterals(frame)
-  t.match([first, second], [{ hasTable: true }, { hasTable: false }])
+  t.match([first, second], whole([{ hasTable: true }, { hasTable: false }]))
   expandProduced('zstd', frame, maxBytes)
   const secondAlone = Buffer.concat([Buffer.from('28b52ffd0058', 'hex'), frame.subarray(second?.blockAt)])
   t.throws(() => expandProduced('zstd', secondAlone, maxBytes), CorruptPayload)

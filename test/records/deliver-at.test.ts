@@ -5,6 +5,7 @@ import { deliverAtHeader, deliveryTimes, mayBeDelayed } from '../../src/records/
 import { scanUsualRecords } from '../../src/records/record-scan.ts'
 import { BatchBuilder, type RecordHeader } from '../../src/records/records.ts'
 import { validateRecords } from '../../src/records/validate.ts'
+import { whole } from '../support/whole.ts'
 import { hour, nowMs, type RuleChanges, rulesWith } from './produce-rules.ts'
 
 const header = (value: number | string | Buffer | null, key = deliverAtHeader): RecordHeader => ({
@@ -78,11 +79,14 @@ t.test('a malformed time is refused with its cause and its record', async (t) =>
     ['9'.repeat(5000), /not "9{40}\.\.\."$/],
   ]
   for (const [value, cause] of cases)
-    t.match(validateRecords(build([header(value)], 'gzip'), rulesWith()), {
-      code: 'INVALID_RECORD',
-      detail: /^record 1 of the batch: lograft-deliver-at must be/,
-      recordErrors: [{ batchIndex: 1, batchIndexErrorMessage: cause }],
-    })
+    t.match(
+      validateRecords(build([header(value)], 'gzip'), rulesWith()),
+      whole({
+        code: 'INVALID_RECORD',
+        detail: /^record 1 of the batch: lograft-deliver-at must be/,
+        recordErrors: [{ batchIndex: 1, batchIndexErrorMessage: cause }],
+      }),
+    )
 })
 
 t.test("retention limits a delay from the append on, whatever the record's timestamp", async (t) => {

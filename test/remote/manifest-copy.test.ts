@@ -2,6 +2,7 @@
 import { strict as assert } from 'node:assert'
 import t from 'tap'
 import { copyKey, encodeCopy, parseCopy, readCopy } from '../../src/remote/manifest-copy.ts'
+import { whole } from '../support/whole.ts'
 
 const name = { clusterId: 'old', topicId: 'id', index: 0 }
 const sizes = { bytes: 100, objectBytes: 200, lastAppendMs: 1, maxTimestamp: -1 }
@@ -20,7 +21,7 @@ function read(text: string) {
 }
 
 t.test('an edited copy is damaged unless it is well-formed', async (t) => {
-  t.match(await read(intact.toString()), { manifest })
+  t.match(await read(intact.toString()), whole({ manifest }))
   const edits = [
     [/^.*/, 'null'],
     [/}$/m, 'no end'],

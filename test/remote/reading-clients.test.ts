@@ -9,6 +9,7 @@ import { ListOffsets } from '../../src/protocol/apis/list-offsets.ts'
 import { getPage, records, startTail, valuesOf as valuesIn } from '../services/http/records/fixture.ts'
 import { kafkaJars } from '../support/java.ts'
 import { until } from '../support/until.ts'
+import { whole } from '../support/whole.ts'
 import { clientFor, clusterFor, valuesOf } from '../testkit/embedded/fixture.ts'
 import { attempt, missing } from '../wire/clients.ts'
 
@@ -70,7 +71,7 @@ t.test('a lost object is an error for HTTP and the test kit, and is counted', as
   const response = await fetch(`${url}${records}/page`)
   t.match(
     [response.status, await response.json()],
-    [500, { code: 'CORRUPT_MESSAGE', detail: /missing or damaged/ }],
+    whole([500, { code: 'CORRUPT_MESSAGE', detail: /missing or damaged/ }]),
   )
   await t.rejects(valuesOf(cluster, 'orders'), { message: /missing or damaged/ })
   t.match(await (await fetch(`${url}/metrics`)).text(), /^lograft_remote_damaged_reads_total [1-9]/m)

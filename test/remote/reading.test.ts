@@ -16,6 +16,7 @@ import { Client } from '../server/fixture.ts'
 import { hostOf, port } from '../support/machine.ts'
 import { NodeClient } from '../support/node.ts'
 import { type SimulatedCluster, values } from '../support/simulated-cluster.ts'
+import { whole } from '../support/whole.ts'
 import { perSegment, TieredCluster } from './upload/fixture.ts'
 
 const single = { brokers: 1 }
@@ -192,7 +193,7 @@ t.test('a slow store delays neither local records nor a fetch beyond its wait', 
     t.strictSame(await timed({ 'local-0': 1 }, 0), [[], 0])
     t.strictSame(await timed({}, 500), [[], 500])
     const [lines, waitedMs] = await timed({}, 60_000, 0)
-    t.match(lines, [/^orders-0 0\/13\/13 v0-0/])
+    t.match(lines, whole([/^orders-0 0\/13\/13 v0-0/]))
     t.ok(Number(waitedMs) < 12_000, 'the download that the first fetch began wakes the last one')
   }),
 )
@@ -238,7 +239,7 @@ t.test('a missing object fails its consumers, and touches nothing else', (t) =>
     await t.rejects(slowly, { code: 'CORRUPT_MESSAGE', retriable: false })
     t.strictSame(received, intact, 'the records before it are delivered first')
     t.strictSame(await shareConsume(cluster, intact.length), intact, 'a share group stops before it')
-    t.match(cluster.eventsOf(1, 'remote.object.damaged'), [{ level: 'error', partition: 'orders-0' }])
+    t.match(cluster.eventsOf(1, 'remote.object.damaged'), whole([{ level: 'error', partition: 'orders-0' }]))
     t.ok(Number(cluster.machine(1).broker?.figures().remote?.damagedReads) > 0)
     cluster.assertNoAlarm(t)
     await tier.produce(1)

@@ -4,6 +4,7 @@ import { baseOffset, leaderEpoch } from '../../src/records/batch.ts'
 import { buildEndTransactionMarker } from '../../src/records/end-transaction-marker.ts'
 import { batchPositions } from '../../src/records/scan.ts'
 import { SeededRandom } from '../../src/testkit/world/seeded-random.ts'
+import { whole } from '../support/whole.ts'
 import { batchAt, MiB, ReaderFixture } from './uploaded-log.ts'
 
 const upTo = (end: number, from = 0) => Array.from({ length: end - from }, (_, i) => from + i)
@@ -219,13 +220,16 @@ t.test(
     for (const offset of [4, 7])
       await t.rejects(fixture.inTime(log.remote.read(offset, all)), { code: 'CORRUPT_MESSAGE' })
     t.strictSame(await fixture.inTime(log.readAll(8)), upTo(16, 8))
-    t.match(fixture.events, [
-      {
-        level: 'error',
-        event: 'remote.object.damaged',
-        message: /orders-0.*\.log.*offsets 4 to 7.*First check lograft\.remote\.url.*Only if it is lost/,
-      },
-    ])
+    t.match(
+      fixture.events,
+      whole([
+        {
+          level: 'error',
+          event: 'remote.object.damaged',
+          message: /orders-0.*\.log.*offsets 4 to 7.*First check lograft\.remote\.url.*Only if it is lost/,
+        },
+      ]),
+    )
     t.equal(fixture.reader.metrics.damagedReads, 1)
     stored.writeUInt8(5, baseOffsetByte)
     await fixture.clock.advance(1000)
@@ -276,7 +280,7 @@ t.test('a brief failure is retried, and an outage is a retriable error with pace
   for (let i = 0; i < 20; i++)
     await t.rejects(fixture.inTime(log.remote.read(0, all)), { code: 'KAFKA_STORAGE_ERROR' })
   t.equal(store.calls.get, 3)
-  t.match(events, [{ level: 'warn', event: 'remote.read.failed', message: /the store is down/ }])
+  t.match(events, whole([{ level: 'warn', event: 'remote.read.failed', message: /the store is down/ }]))
   store.faults.state = 'up'
   await clock.advance(1000)
   t.strictSame(await fixture.inTime(log.readAll()), upTo(8))

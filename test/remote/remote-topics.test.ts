@@ -3,6 +3,7 @@ import t from 'tap'
 import { type StoreFailure, StoreFaulted } from '../../src/io/object-store.ts'
 import { copyKey, encodeCopy } from '../../src/remote/manifest-copy.ts'
 import { RemoteTopics } from '../../src/remote/remote-topics.ts'
+import { whole } from '../support/whole.ts'
 
 const partition = { clusterId: 'old', topicId: '0b5c7f4e-8d1a-4f57-9a53-3f1f6f2f9c01', index: 0 }
 
@@ -53,9 +54,10 @@ t.test('a history is listed once, as its newest copy describes it', async (t) =>
   const store = new Store()
   store.add(1)
   store.add(2)
-  t.match(await topicsIn(store), [
-    { name: 'orders', partitions: [{ startOffset: 2, histories: { length: 1 } }] },
-  ])
+  t.match(
+    await topicsIn(store),
+    whole([{ name: 'orders', partitions: [{ startOffset: 2, histories: { length: 1 } }] }]),
+  )
 })
 
 t.test('a copy that is replaced before its download is looked up again', async (t) => {
@@ -66,7 +68,7 @@ t.test('a copy that is replaced before its download is looked up again', async (
     store.objects.clear()
     store.add(store.downloads)
   }
-  t.match(await topicsIn(store), [{ partitions: [{ startOffset: 2, damage: null }] }])
+  t.match(await topicsIn(store), whole([{ partitions: [{ startOffset: 2, damage: null }] }]))
 })
 
 t.test('only a missing copy is retried, and not forever', async (t) => {
@@ -90,16 +92,17 @@ t.test('a copy under the key of a different partition damages only that partitio
   const store = new Store()
   store.add(5)
   store.add(5, 1)
-  t.match(await topicsIn(store, 'orders'), [
-    { partitions: [{ startOffset: 5, damage: null }, { damage: /a different partition/ }] },
-  ])
+  t.match(
+    await topicsIn(store, 'orders'),
+    whole([{ partitions: [{ startOffset: 5, damage: null }, { damage: /a different partition/ }] }]),
+  )
 })
 
 t.test('a topic whose only copy is truncated is listed without a name', async (t) => {
   const store = new Store()
   store.add(0)
   for (const [key, content] of store.objects) store.objects.set(key, content.subarray(0, -1))
-  t.match(await topicsIn(store), [{ name: null, partitions: [{ damage: /checksum/ }] }])
+  t.match(await topicsIn(store), whole([{ name: null, partitions: [{ damage: /checksum/ }] }]))
   t.strictSame(await topicsIn(store, 'orders'), [])
 })
 
@@ -111,7 +114,7 @@ t.test('a later, shorter history does not hide the longer one', async (t) => {
     { id: 1, endOffset: 29 },
     { id: 2, endOffset: 5 },
   ]
-  t.match(await topicsIn(store), [{ partitions: [{ endOffset: 29, histories }] }])
+  t.match(await topicsIn(store), whole([{ partitions: [{ endOffset: 29, histories }] }]))
 })
 
 t.test('a cluster is offered only those of its own histories that it does not delete', async (t) => {

@@ -3,6 +3,7 @@ import t from 'tap'
 import { type ManifestChange, restoredManifest } from '../../src/log/state/manifest.ts'
 import { disownObjects, forceVoters } from '../../src/replica/force-voters.ts'
 import { append, Bench, flush, startEpoch } from '../log/fixture.ts'
+import { whole } from '../support/whole.ts'
 
 /** Forces a log of epoch 1 next to an image. Resolves with its offsets and epoch after a restart. */
 async function force(records: number, image: { offset: number; epoch: number }) {
@@ -54,7 +55,7 @@ t.test(
     await forceVoters(log, { member: 1, revision: 0, epoch: 6 })
     await log.close()
     const reopened = await bench.open()
-    t.match(reopened, { start: 20, end: 20, manifest: { start: 0, entries } })
+    t.match(reopened, whole({ start: 20, end: 20, manifest: { start: 0, entries } }))
     t.strictSame(reopened.epochEnd(5), { epoch: 5, endOffset: 20 })
   },
 )

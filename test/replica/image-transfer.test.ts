@@ -8,6 +8,7 @@ import { BatchBuilder, readRecords } from '../../src/records/records.ts'
 import { batchPositions } from '../../src/records/scan.ts'
 import type { QuorumMember } from '../../src/replica/quorum-member.ts'
 import { openCounters } from '../executor/counters.ts'
+import { whole } from '../support/whole.ts'
 import { Cluster } from './cluster.ts'
 import { type Broker, propose, valuesOf } from './fixture.ts'
 
@@ -280,7 +281,7 @@ for (const [problem, change] of Object.entries({
       await cluster.clock.advance(2000)
       t.match(
         broker.events.filter(({ event }) => event.startsWith('replica.install')),
-        [{ event: 'replica.install.failed', message: problem }, { event: 'replica.installed' }],
+        whole([{ event: 'replica.install.failed', message: problem }, { event: 'replica.installed' }]),
       )
       t.same(starts.slice(0, 2), [0, 0])
       t.equal(follower.log.start, start)

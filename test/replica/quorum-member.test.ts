@@ -1,5 +1,6 @@
 /** A quorum of one: the same code path that a quorum of three takes. */
 import t from 'tap'
+import { whole } from '../support/whole.ts'
 import { Broker, batchOf, propose, valuesOf } from './fixture.ts'
 
 t.test('a single voter serves at once, and writes nothing as long as it is given nothing', async (t) => {
@@ -77,7 +78,7 @@ t.test('a failed sync: never acknowledged, never tried again, offline (R-15)', a
   t.equal(advances, 1, 'listeners hear of it')
   t.match(
     broker.events.filter(({ event }) => event === 'replica.faulted'),
-    [{ level: 'error', replica: 't-0' }],
+    whole([{ level: 'error', replica: 't-0' }]),
   )
 
   broker.fault = () => undefined

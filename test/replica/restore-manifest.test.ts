@@ -4,6 +4,7 @@ import type { Replica } from '../../src/replica/replica.ts'
 import { restoreManifest } from '../../src/replica/restore-manifest.ts'
 import { flush, startEpoch } from '../log/fixture.ts'
 import { Store } from '../log/wal/fixture.ts'
+import { whole } from '../support/whole.ts'
 
 t.test('an interrupted restore continues while its empty batches are only in memory', async (t) => {
   const store = new Store({ partitions: 1 })
@@ -18,5 +19,5 @@ t.test('an interrupted restore continues while its empty batches are only in mem
   const changes: unknown[] = []
   const replica = { log, isReady: true, epoch: 1, changeManifest: (change: unknown) => changes.push(change) }
   await restoreManifest(replica as unknown as Replica, { start: log.end, entries: [], epochs: [] })
-  t.match(changes, [{ type: 'replaced' }])
+  t.match(changes, whole([{ type: 'replaced' }]))
 })

@@ -17,6 +17,7 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import t, { type Test } from 'tap'
 import { environment } from '../support/processes.ts'
+import { whole } from '../support/whole.ts'
 import { root } from './tiers.ts'
 
 /** Each test of the checkout calls `ran`, and can ask whether the file `repaired` exists. */
@@ -88,11 +89,14 @@ t.test('a killed run leaves no process, and resumes at the unit where it stopped
       /not run: test\/b.test.ts > 2\n.*failed: test\/a.test.ts: fails first.*1 have passed, 1 have failed and 2 have not run/s,
   })
   writeFileSync(pathOf('repaired'), '')
-  t.match(await run('--resume'), {
-    code: 0,
-    ran: ['2', '3', 'a'],
-    output: 'passed after a failure: test/a.test.ts',
-  })
+  t.match(
+    await run('--resume'),
+    whole({
+      code: 0,
+      ran: ['2', '3', 'a'],
+      output: 'passed after a failure: test/a.test.ts',
+    }),
+  )
   t.match(await run('--resume'), { code: 0, output: /^0 of 4 units.*\n4 passed, 0 failed\n$/s })
 })
 

@@ -40,7 +40,6 @@ if (isMainThread && /\.test\.[jt]s$/.test(process.argv[1])) {
   const { environment } = await import(`${root}build/test/runner/environment.js`)
   // Before Node 22, loading tap resets TAP_TYPE_STRIP_ONLY, which keeps ts-node out of those threads and forks.
   await import('tap')
-  await import(`${root}build/test/runner/exact-collections.js`)
   for (const [name, value] of Object.entries(environment)) {
     if (value === undefined) delete process.env[name]
     else process.env[name] = value

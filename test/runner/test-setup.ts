@@ -1,5 +1,4 @@
 /** Prepares a process that the runner has started, before it loads a test. */
-import './exact-collections.ts'
 
 // A runner that was killed cannot end its tests, which would compete with the resumed run. Each leads a process group.
 process.once('disconnect', () =>

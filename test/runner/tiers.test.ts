@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
+import { whole } from '../support/whole.ts'
 import { findTests, root, testFileOf } from './tiers.ts'
 import { batchesOf, unitsOf } from './units.ts'
 
@@ -11,18 +12,21 @@ const fast = files.filter(({ tier }) => tier === 'fast').map(({ path }) => path)
 t.test('the marks of a file decide its tier', async (t) => {
   t.match(testFileOf('a', '// @ts-expect-error\n'), { tier: 'fast' })
   t.match(testFileOf('a', '// @slow\r\n'), { tier: 'ci' })
-  t.match(testFileOf('a', '// @needs kafka go\r\n'), { tier: 'ci', needs: ['kafka', 'go'], needsTool: true })
+  t.match(
+    testFileOf('a', '// @needs kafka go\r\n'),
+    whole({ tier: 'ci', needs: ['kafka', 'go'], needsTool: true }),
+  )
   t.match(testFileOf('a', '// @needs linux root\n'), { tier: 'ci', needsTool: false })
   t.match(testFileOf('a', '// @slow simulates a day\n// @release\n'), { tier: 'release' })
   t.throws(() => testFileOf('a', '// @slwo\n'), /a has the mark @slwo: the marks are needs/)
 })
 
 t.test("CI tests the lz4 addon, whose failure the codec's fallback would hide", async (t) => {
-  t.match(findTests(['test/records/native-lz4.test.ts']), [{ tier: 'ci' }])
+  t.match(findTests(['test/records/native-lz4.test.ts']), whole([{ tier: 'ci' }]))
 })
 
 t.test('a file that is named runs in any tier', async (t) => {
-  t.match(findTests(['build/test/wire/go.test.js'], ['fast']), [{ path: 'test/wire/go.test.ts' }])
+  t.match(findTests(['build/test/wire/go.test.js'], ['fast']), whole([{ path: 'test/wire/go.test.ts' }]))
   t.throws(() => findTests(['test/absent']), /there is no test file or directory test\/absent/)
 })
 

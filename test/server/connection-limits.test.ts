@@ -4,6 +4,7 @@ import { apiVersionsHandler } from '../../src/handlers/cluster/api-versions.ts'
 import { ApiVersions } from '../../src/protocol/apis/api-versions.ts'
 import { plainSocket, start as startRealBroker, whenClosed } from '../security/tls/fixture.ts'
 import { type SettingValues, settingsOf } from '../support/settings.ts'
+import { whole } from '../support/whole.ts'
 import { Client, startServer } from './fixture.ts'
 import { turns } from './world.ts'
 
@@ -101,7 +102,7 @@ t.test('the port for brokers keeps out the same addresses, and has no limits of 
     alone,
   )
   await whenClosed(await plainSocket(t, broker.peer ?? ''))
-  t.match(events.named('peer.refused'), [/this address may not connect/])
+  t.match(events.named('peer.refused'), whole([/this address may not connect/]))
   const limited = await startRealBroker(t, { 'listener.name.controller.max.connections': 9 })
-  t.match(limited.events.named('config.ignored'), [/has fixed limits/])
+  t.match(limited.events.named('config.ignored'), whole([/has fixed limits/]))
 })

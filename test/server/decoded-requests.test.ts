@@ -12,6 +12,7 @@ import { DecodedRequests } from '../../src/server/decoded-requests.ts'
 import { startQueue } from '../handlers/share/queue.ts'
 import { Node } from '../support/node.ts'
 import { settingsOf } from '../support/settings.ts'
+import { whole } from '../support/whole.ts'
 import { startServer } from './fixture.ts'
 import { turns } from './world.ts'
 
@@ -58,7 +59,10 @@ t.test('a request with too many entries or too much text closes its connection',
   t.strictSame(sizes(), [])
   t.match(
     events.filter(({ event }) => event === 'request.refused'),
-    [{ message: /10001 in groups, .* more than 10000 entries/ }, { message: /bytes of text up to groups/ }],
+    whole([
+      { message: /10001 in groups, .* more than 10000 entries/ },
+      { message: /bytes of text up to groups/ },
+    ]),
   )
 })
 

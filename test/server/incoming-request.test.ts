@@ -5,6 +5,7 @@ import { unrestricted } from '../../src/handlers/access.ts'
 import { handler } from '../../src/handlers/handler.ts'
 import { WaitList } from '../../src/io/waiting.ts'
 import { SyncGroup } from '../../src/protocol/apis/sync-group.ts'
+import { whole } from '../support/whole.ts'
 import { type Client, frameOf, startServer } from './fixture.ts'
 import { turns } from './world.ts'
 
@@ -123,7 +124,7 @@ t.test('a request that was damaged in the spool is never handled', async (t) => 
   disk.damage(`/data/spool/${spool.disk.list('/data/spool')[0]}`, (bytes) => bytes.fill(0, 1000, 1001))
   await sendUpTo(400_000)
   t.equal(await intactCount(), 9)
-  t.match(events, [{ event: 'request.failed', message: /fails its checksum/ }])
+  t.match(events, whole([{ event: 'request.failed', message: /fails its checksum/ }]))
 })
 
 t.test('clients that leave or stop sending leave nothing behind', async (t) => {

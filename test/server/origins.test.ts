@@ -3,6 +3,7 @@ import { unrestricted } from '../../src/handlers/access.ts'
 import { handler, type RequestContext } from '../../src/handlers/handler.ts'
 import { pipe } from '../../src/io/pipe.ts'
 import { Heartbeat } from '../../src/protocol/apis/heartbeat.ts'
+import { whole } from '../support/whole.ts'
 import { Client, startServer } from './fixture.ts'
 
 t.test(
@@ -25,11 +26,14 @@ t.test(
       one.ask(Heartbeat, 4, { groupId: 'g', generationId: 1, memberId: 'm' })
       await one.answer(Heartbeat, 4)
     }
-    t.match(contexts, [
-      { listener: 'REGISTRY', principal: 'Broker:1', clientHost: '/127.0.0.1' },
-      { listener: 'HTTP', principal: 'User:alice', clientHost: '/192.0.2.7' },
-      { listener: 'PLAINTEXT', principal: 'User:ANONYMOUS' },
-    ])
+    t.match(
+      contexts,
+      whole([
+        { listener: 'REGISTRY', principal: 'Broker:1', clientHost: '/127.0.0.1' },
+        { listener: 'HTTP', principal: 'User:alice', clientHost: '/192.0.2.7' },
+        { listener: 'PLAINTEXT', principal: 'User:ANONYMOUS' },
+      ]),
+    )
     t.equal(server.connections, 1)
     await Promise.all([server.close(1000), ...clients.map(({ closed }) => closed)])
     const [late, lateEnd] = pipe(clock)

@@ -13,6 +13,7 @@ import { CertificateAuthority } from '../support/certificates.ts'
 import { HostProcess } from '../support/host-process.ts'
 import { addressOf, enterOwnNetwork } from '../support/own-network.ts'
 import type { SettingValues } from '../support/settings.ts'
+import { whole } from '../support/whole.ts'
 
 const skip = await enterOwnNetwork()
 const host = addressOf(1)
@@ -52,7 +53,10 @@ t.test('a broker without peers closes the port, until it has a secret', { skip }
     const closed = await start(t, settings, options)
     t.equal(closed.broker.peer, null)
     t.notOk(await isOpen(9093))
-    t.match(closed.events.named('security.peer.closed'), [/port 9093 stays closed.*lograft.peer.secret.file/])
+    t.match(
+      closed.events.named('security.peer.closed'),
+      whole([/port 9093 stays closed.*lograft.peer.secret.file/]),
+    )
     await using client = new Client({ bootstrap: closed.broker.bootstrap })
     t.match(await client.producer().send({ topic: 'orders', value: 'desk' }), { offset: 0 })
     await closed.stop()
@@ -90,7 +94,7 @@ t.test('a host that is its own only voter keeps its ports on loopback', { skip }
   ]
   const running = new HostProcess([...flags, '--data-dir', temporaryDirectory()])
   t.teardown(() => running.stop())
-  t.match((await running.ready()).brokers, [{ peer: /^127/ }, { peer: /^127/ }])
+  t.match((await running.ready()).brokers, whole([{ peer: /^127/ }, { peer: /^127/ }]))
   t.notOk(await isOpen(9093))
 })
 

@@ -11,6 +11,7 @@ import { Heartbeat } from '../../src/protocol/apis/heartbeat.ts'
 import { ListGroups } from '../../src/protocol/apis/list-groups.ts'
 import { Produce } from '../../src/protocol/apis/produce.ts'
 import { SyncGroup } from '../../src/protocol/apis/sync-group.ts'
+import { whole } from '../support/whole.ts'
 import { frameOf, startServer } from './fixture.ts'
 import { turns } from './world.ts'
 
@@ -135,7 +136,7 @@ t.test(
     one.ask(ApiVersions, 4, { clientSoftwareName: 'test', clientSoftwareVersion: '1' }, 12)
     t.match(await one.answer(ApiVersions, 4), { correlationId: 12, response: { errorCode: 0 } })
     one.ask(ApiVersions, 3, { clientSoftwareName: 'not a name!', clientSoftwareVersion: '1' }, 13)
-    t.match(await one.answer(ApiVersions, 3), { response: { errorCode: 42, apiKeys: [] } })
+    t.match(await one.answer(ApiVersions, 3), whole({ response: { errorCode: 42, apiKeys: [] } }))
     t.same(events, [])
   },
 )
@@ -176,14 +177,14 @@ t.test('an invalid request closes only its own connection, and one event says wh
     if (!event.startsWith('frame.foreign'))
       t.equal(first?.readInt32BE(0), 5, `${name}: what came before is answered`)
     t.equal(await one.frame(), null, `${name}: the connection ends`)
-    if (event !== 'frame.foreign') t.match(events, [{ event, message }], name)
+    if (event !== 'frame.foreign') t.match(events, whole([{ event, message }]), name)
   }
   for (const [name, bytes, event, message] of cases.filter(([, , event]) => event === 'frame.foreign')) {
     events.length = 0
     const one = await client()
     one.write(bytes)
     t.equal(await one.frame(), null)
-    t.match(events, [{ event, message }], name)
+    t.match(events, whole([{ event, message }]), name)
   }
   bystander.ask(Heartbeat, 4, heartbeat, 9)
   t.equal((await bystander.answer(Heartbeat, 4))?.correlationId, 9, 'others do not notice')
@@ -282,7 +283,7 @@ t.test('a slow client has to wait, loses nothing, and is disconnected in the end
   // MemoryNet reports a close only after a step of the clock.
   for (let second = 0; second < 3; second++) await clock.advance(1000)
   t.equal(server.connections, 0, 'it took nothing for a minute')
-  t.match(events, [{ event: 'connection.stalled' }])
+  t.match(events, whole([{ event: 'connection.stalled' }]))
   t.equal(server.memory.outboundBytes, 0)
 })
 
@@ -356,7 +357,7 @@ t.test('connections from one address are bounded', async (t) => {
   const [one, two] = [await client(), await client()]
   const refused = await client()
   await refused.closed
-  t.match(events, [{ event: 'connection.refused', message: /\(max\.connections\.per\.ip\)/ }])
+  t.match(events, whole([{ event: 'connection.refused', message: /\(max\.connections\.per\.ip\)/ }]))
   t.equal(server.connections, 2)
   one.end()
   await one.closed
@@ -405,7 +406,7 @@ t.test('a connection is closed after a timeout', async (t) => {
     await clock.advance(3_000)
     t.ok(idle.isClosed)
     t.notOk(waits.isClosed)
-    t.match(events, [{ event: 'connection.idle', level: 'debug' }])
+    t.match(events, whole([{ event: 'connection.idle', level: 'debug' }]))
     calls[0]?.resolve({ errorCode: 0, groups: [] })
     t.equal((await waits.answer(ListGroups, 4))?.correlationId, 5)
   })
@@ -424,7 +425,7 @@ t.test('a connection is closed after a timeout', async (t) => {
     }
     t.match(await slow.answer(SyncGroup, 3), { response: { assignment: Buffer.alloc(5, 5) } })
     t.ok(stuck.isClosed)
-    t.match(events, [{ event: 'frame.late', message: /100 bytes/ }])
+    t.match(events, whole([{ event: 'frame.late', message: /100 bytes/ }]))
   })
 })
 

@@ -21,6 +21,7 @@ import {
   unsecuredToken,
 } from '../security/authentication/fixture.ts'
 import type { SettingValues } from '../support/settings.ts'
+import { whole } from '../support/whole.ts'
 import { type Client, frameOf, startServer } from './fixture.ts'
 import { turns } from './world.ts'
 
@@ -147,7 +148,7 @@ t.test('a client has 15 seconds to authenticate, however busy it keeps the conne
   t.equal(await handshake(slow, 'PLAIN'), 'NONE')
   await clock.advance(2100)
   t.same([silent.isClosed, slow.isClosed, await isServed(done)], [true, true, true])
-  t.match(failures(), [/within 15000 ms/, /within 15000 ms/])
+  t.match(failures(), whole([/within 15000 ms/, /within 15000 ms/]))
 })
 
 t.test('sasl.server.max.receive.size applies until the client has authenticated', async (t) => {
@@ -308,7 +309,7 @@ t.test('SCRAM does not reveal whether a user exists', async (t) => {
   t.not((await attempt(brokers[0], 'somebody')).salt, unknown.salt)
   setPassword(brokers[0].image, 'ann', 'secret', { mechanism: 'SCRAM-SHA-512', salt: Buffer.alloc(64, 200) })
   t.equal((await attempt(brokers[0], 'nobody', 'SCRAM-SHA-512')).salt.length, 64, 'binary salts are imitated')
-  t.match(brokers[0].failures(), [/wrong password for user "ann"$/, ...Array(3).fill(/unknown user$/)])
+  t.match(brokers[0].failures(), whole([/wrong password for user "ann"$/, ...Array(3).fill(/unknown user$/)]))
 })
 
 t.test('SCRAM takes escaped names, and rejects a replaced credential and delegation tokens', async (t) => {

@@ -1,4 +1,5 @@
 import t from 'tap'
+import { whole } from '../support/whole.ts'
 import { differencesOf, type ReplicaView } from './replica-views.ts'
 import { compactedTopic } from './workloads/compaction.ts'
 
@@ -28,11 +29,14 @@ t.test(
 t.test('replicas of the compacted topic must have the same latest value of each key', async (t) => {
   const uncompacted = view(compactedTopic, ['0:a=1', '1:b=1', '2:a=2', '3:b'])
   t.same(differences(uncompacted, view(compactedTopic, ['2:a=2'])), [])
-  t.match(differences(uncompacted, view(compactedTopic, ['1:b=1', '2:a=2'])), [/key b is missing and 1$/])
+  t.match(
+    differences(uncompacted, view(compactedTopic, ['1:b=1', '2:a=2'])),
+    whole([/key b is missing and 1$/]),
+  )
 })
 
 t.test('replicas of a state machine must give the same state', async (t) => {
   const withOffset = (offset: number) => view('t', [], { state: new Map([['group', offset]]) })
   t.same(differences(withOffset(1), withOffset(1)), [])
-  t.match(differences(withOffset(1), withOffset(2)), [/give different states$/])
+  t.match(differences(withOffset(1), withOffset(2)), whole([/give different states$/]))
 })

@@ -3,6 +3,7 @@
 import { rmSync } from 'node:fs'
 import t from 'tap'
 import type { BrokerProcess } from '../support/broker-process.ts'
+import { whole } from '../support/whole.ts'
 import { builds, ReleaseCluster } from './release-cluster.ts'
 import { previousRelease } from './releases.ts'
 
@@ -61,16 +62,25 @@ t.test(
     t.match((await request(old, '/subjects/s/versions/1')).body, withMetadata)
 
     await admin.resetOffsets('billing', { topics: ['orders'], to: 'beginning' })
-    t.hasStrict((await request(one, '/api/stats/topics?name=orders')).body, {
-      items: [{ records: 18 }],
-      unreportedBrokers: [],
-    })
-    t.hasStrict((await request(one, '/api/stats/groups')).body, {
-      items: [{ groupId: 'billing', type: 'classic' }],
-    })
-    t.hasStrict((await request(one, '/api/groups/billing')).body, {
-      partitions: partitions.map(() => ({ lag: 6 })),
-    })
+    t.hasStrict(
+      (await request(one, '/api/stats/topics?name=orders')).body,
+      whole({
+        items: [{ records: 18 }],
+        unreportedBrokers: [],
+      }),
+    )
+    t.hasStrict(
+      (await request(one, '/api/stats/groups')).body,
+      whole({
+        items: [{ groupId: 'billing', type: 'classic' }],
+      }),
+    )
+    t.hasStrict(
+      (await request(one, '/api/groups/billing')).body,
+      whole({
+        partitions: partitions.map(() => ({ lag: 6 })),
+      }),
+    )
 
     // The controller decides how a value is stored, and the earlier release has to apply it.
     await cluster.restart(old, earlier.build)
@@ -108,10 +118,10 @@ for (const [controllers, replacement] of [
       await lost.kill()
       rmSync(lost.dataDir, { recursive: true })
       await cluster.restart(lost, replacement.build)
-      t.match(await cluster.readFrom(lost, 'orders', 0), [{ value: 'kept' }])
+      t.match(await cluster.readFrom(lost, 'orders', 0), whole([{ value: 'kept' }]))
 
       for (const node of cluster.nodes) await cluster.restart(node, earlier.build)
-      t.match(await cluster.readFrom(lost, 'orders', 0), [{ value: 'kept' }], 'after a rollback')
+      t.match(await cluster.readFrom(lost, 'orders', 0), whole([{ value: 'kept' }]), 'after a rollback')
     },
   )
 }

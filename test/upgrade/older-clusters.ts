@@ -4,6 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import { baseLevel, newestLevel } from '../../src/machines/cluster/features.ts'
+import { whole } from '../support/whole.ts'
 import { lograft } from '../tools/cli/executable.ts'
 import { builds, executableOf, ReleaseCluster } from './release-cluster.ts'
 import type { Release } from './releases.ts'
@@ -28,7 +29,7 @@ async function send({ client }: ReleaseCluster, value: string): Promise<void> {
 }
 
 async function checkReplicas(t: Test, cluster: ReleaseCluster, expected: readonly string[]): Promise<void> {
-  t.match(await cluster.client.admin().committedOffsets('billing'), [{ offset: 7 }])
+  t.match(await cluster.client.admin().committedOffsets('billing'), whole([{ offset: 7 }]))
   for (const node of cluster.nodes) {
     await cluster.untilInSync()
     const records = await cluster.readFrom(node, 'orders', 0)

@@ -1,5 +1,6 @@
 // @needs previous
 import t from 'tap'
+import { whole } from '../support/whole.ts'
 import { testRaise, testRefusal } from './older-clusters.ts'
 import { builds, ReleaseCluster } from './release-cluster.ts'
 import { previousRelease, releaseBeforePrevious } from './releases.ts'
@@ -23,7 +24,7 @@ t.test(`${commit}: every replica opens whole, after a clean stop or a kill`, { s
 
   await cluster.restartAll(builds.current)
 
-  t.match(await admin.committedOffsets('billing'), [{ offset: 7 }])
+  t.match(await admin.committedOffsets('billing'), whole([{ offset: 7 }]))
   await using plain = client.producer()
   await plain.send({ topic: 'orders', partition: 0, value: 'new' })
   for (const node of nodes) {

@@ -11,6 +11,7 @@ import { untilEvicted } from '../remote/until-evicted.ts'
 import { newDirectory } from '../support/directory.ts'
 import { kafkaJars } from '../support/java.ts'
 import { until } from '../support/until.ts'
+import { whole } from '../support/whole.ts'
 import { lograft } from '../tools/cli/executable.ts'
 import { builds, ReleaseCluster } from './release-cluster.ts'
 import { previousRelease } from './releases.ts'
@@ -208,7 +209,7 @@ t.test(`a throttled move of ${commit} completes after the upgrade`, { skip }, as
   const load = new Load(client)
   for (const node of nodes) {
     await load.progress()
-    t.match(await admin.listPartitionReassignments(), [bulk], 'the move is in progress')
+    t.match(await admin.listPartitionReassignments(), whole([bulk]), 'the move is in progress')
     await cluster.restart(node, builds.current)
     values.push(`after broker ${node.id}`)
     await producer.send({ ...bulk, value: values.at(-1)! })

@@ -5,6 +5,7 @@ import { Admin, Consumer } from '@platformatic/kafka'
 import library from 'kafkajs'
 import t from 'tap'
 import { bootstrap } from '../support/process-cluster.ts'
+import { whole } from '../support/whole.ts'
 import { kcat, missing, python, unique } from './clients.ts'
 import { kafkajs } from './readers.ts'
 
@@ -15,59 +16,65 @@ const FIRST_MS = 1_700_000_000_000
 t.test('python3-confluent-kafka', { skip: missing('confluent_kafka') }, async (t) => {
   const names = { topic: unique('admin'), group: unique('group') }
   const saw = await python<object>('admin', { library: 'confluent_kafka', bootstrap: broker, ...names })
-  t.match(saw, {
-    dry: null,
-    onlyValidated: true,
-    created: null,
-    again: 'TOPIC_ALREADY_EXISTS',
-    badName: 'TOPIC_EXCEPTION',
-    badFactor: 'INVALID_REPLICATION_FACTOR',
-    badPartitions: 'INVALID_PARTITIONS',
-    badConfig: 'INVALID_CONFIG',
-    partitions: 3,
-    grown: null,
-    shrunk: 'INVALID_PARTITIONS',
-    partitionsThen: 5,
-    retention: '3600000',
-    altered: null,
-    retentionThen: '7200000',
-    segmentThen: '1048576',
-    unknownSetting: 'INVALID_CONFIG',
-    watermarks: [0, 10],
-    byTime: [0, 5],
-    afterTheEnd: -1, // librdkafka's OFFSET_END: no record as late as that
-    committed: [4, -1001],
-    listed: true,
-    deleted: null,
-    deletedAgain: 'UNKNOWN_TOPIC_OR_PART',
-    gone: true,
-  })
+  t.match(
+    saw,
+    whole({
+      dry: null,
+      onlyValidated: true,
+      created: null,
+      again: 'TOPIC_ALREADY_EXISTS',
+      badName: 'TOPIC_EXCEPTION',
+      badFactor: 'INVALID_REPLICATION_FACTOR',
+      badPartitions: 'INVALID_PARTITIONS',
+      badConfig: 'INVALID_CONFIG',
+      partitions: 3,
+      grown: null,
+      shrunk: 'INVALID_PARTITIONS',
+      partitionsThen: 5,
+      retention: '3600000',
+      altered: null,
+      retentionThen: '7200000',
+      segmentThen: '1048576',
+      unknownSetting: 'INVALID_CONFIG',
+      watermarks: [0, 10],
+      byTime: [0, 5],
+      afterTheEnd: -1, // librdkafka's OFFSET_END: no record as late as that
+      committed: [4, -1001],
+      listed: true,
+      deleted: null,
+      deletedAgain: 'UNKNOWN_TOPIC_OR_PART',
+      gone: true,
+    }),
+  )
 })
 
 t.test('python3-kafka', { skip: missing('kafka') }, async (t) => {
   const names = { topic: unique('admin'), group: unique('group') }
   const saw = await python<object>('admin', { library: 'kafka', bootstrap: broker, ...names })
-  t.match(saw, {
-    created: null,
-    again: 'TopicAlreadyExistsError',
-    badName: 'InvalidTopicError',
-    partitions: 3,
-    grown: null,
-    partitionsThen: 5,
-    retention: '3600000',
-    retentionThen: '7200000',
-    watermarks: [0, 10],
-    byTime: [0, 5],
-    afterTheEnd: null,
-    committed: [[0, 4, 'halfway']],
-    listed: true,
-    described: [0, 'Empty', 0],
-    groupDeleted: ['NoError'],
-    groupDeletedAgain: ['GroupIdNotFoundError'],
-    deleted: null,
-    deletedAgain: 'UnknownTopicOrPartitionError',
-    gone: true,
-  })
+  t.match(
+    saw,
+    whole({
+      created: null,
+      again: 'TopicAlreadyExistsError',
+      badName: 'InvalidTopicError',
+      partitions: 3,
+      grown: null,
+      partitionsThen: 5,
+      retention: '3600000',
+      retentionThen: '7200000',
+      watermarks: [0, 10],
+      byTime: [0, 5],
+      afterTheEnd: null,
+      committed: [[0, 4, 'halfway']],
+      listed: true,
+      described: [0, 'Empty', 0],
+      groupDeleted: ['NoError'],
+      groupDeletedAgain: ['GroupIdNotFoundError'],
+      deleted: null,
+      deletedAgain: 'UnknownTopicOrPartitionError',
+      gone: true,
+    }),
+  )
 })
 
 t.test('kcat asks for offsets by time and lists what is there', { skip: missing('kcat') }, async (t) => {
@@ -94,7 +101,7 @@ t.test('kcat asks for offsets by time and lists what is there', { skip: missing(
   const listed = JSON.parse((await kcat(broker, ['-L', '-J', '-t', topic])).stdout.toString()) as {
     topics: { topic: string; partitions: { partition: number; leader: number }[] }[]
   }
-  t.match(listed.topics, [{ topic, partitions: [{ partition: 0 }, { partition: 1 }] }])
+  t.match(listed.topics, whole([{ topic, partitions: [{ partition: 0 }, { partition: 1 }] }]))
   t.ok(
     listed.topics[0]?.partitions.every(({ leader }) => leader > 0),
     'every partition has its leader',
@@ -179,13 +186,19 @@ t.test('kafkajs', async (t) => {
     consumer.run({ eachMessage: async ({ message }) => resolve(message.offset) }).catch(reject)
   })
   t.equal(first, '4', 'a consumer from the beginning starts where the log starts')
-  t.match(await admin.describeGroups([group]), {
-    groups: [{ groupId: group, state: 'Stable', protocolType: 'consumer', protocol: 'RoundRobinAssigner' }],
-  })
+  t.match(
+    await admin.describeGroups([group]),
+    whole({
+      groups: [{ groupId: group, state: 'Stable', protocolType: 'consumer', protocol: 'RoundRobinAssigner' }],
+    }),
+  )
   await t.rejects(admin.deleteGroups([group]), 'a group with members stays')
   await consumer.stop()
   await consumer.disconnect()
-  t.match(await admin.describeGroups([group]), { groups: [{ groupId: group, state: 'Empty', members: [] }] })
+  t.match(
+    await admin.describeGroups([group]),
+    whole({ groups: [{ groupId: group, state: 'Empty', members: [] }] }),
+  )
   t.ok((await admin.listGroups()).groups.some(({ groupId }) => groupId === group))
   await admin.setOffsets({ groupId: group, topic, partitions: [{ partition: 0, offset: '7' }] })
   const fetched = await admin.fetchOffsets({ groupId: group, topics: [topic] })
@@ -194,7 +207,7 @@ t.test('kafkajs', async (t) => {
     { offset: '7' },
   )
   await admin.resetOffsets({ groupId: group, topic, earliest: true })
-  t.match(await admin.deleteGroups([group]), [{ groupId: group, errorCode: 0 }])
+  t.match(await admin.deleteGroups([group]), whole([{ groupId: group, errorCode: 0 }]))
   t.notOk((await admin.listGroups()).groups.some(({ groupId }) => groupId === group))
 
   const cluster = await admin.describeCluster()
@@ -214,7 +227,7 @@ t.test('@platformatic/kafka', async (t) => {
     replicas: 1,
     configs: [{ name: 'retention.ms', value: '3600000' }],
   })
-  t.match(created, [{ name: topic, partitions: 2, replicas: 1 }])
+  t.match(created, whole([{ name: topic, partitions: 2, replicas: 1 }]))
   t.match(created[0]?.id, /^[0-9a-f]{8}-(?:[0-9a-f]{4}-){3}[0-9a-f]{12}$/, 'with an id')
   t.ok((await admin.listTopics()).includes(topic))
   await t.rejects(admin.createTopics({ topics: [topic], partitions: 2, replicas: 1 }), 'a topic that exists')

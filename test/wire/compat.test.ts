@@ -5,6 +5,7 @@
 import { Producer, stringSerializers } from '@platformatic/kafka'
 import t, { type Test } from 'tap'
 import { startBroker } from '../support/process-cluster.ts'
+import { whole } from '../support/whole.ts'
 import { apiVersions, askApiVersions, eventually, metadata, NO_ID, software, topicOf } from './answers.ts'
 import { allBatches } from './batches.ts'
 import { kcat, missing, python, unique } from './clients.ts'
@@ -111,9 +112,10 @@ t.test('Metadata: all, none, some; and where the broker is', async (t) => {
   )
   const [id] = some.brokers.map((found) => found.id)
   t.equal(some.controller, id)
-  t.match(some.topics, [
-    { errorCode: 0, name: topic, partitions: [{ errorCode: 0, leader: id }, { leader: id }] },
-  ])
+  t.match(
+    some.topics,
+    whole([{ errorCode: 0, name: topic, partitions: [{ errorCode: 0, leader: id }, { leader: id }] }]),
+  )
 })
 
 t.test('Metadata creates a topic that is asked for by name, unless told not to', async (t) => {
@@ -123,7 +125,7 @@ t.test('Metadata creates a topic that is asked for by name, unless told not to',
     const refused = await metadata(wire, 4, [shy], false)
     t.match(
       refused.topics,
-      [{ errorCode: UNKNOWN_TOPIC_OR_PARTITION, name: shy, partitions: [] }],
+      whole([{ errorCode: UNKNOWN_TOPIC_OR_PARTITION, name: shy, partitions: [] }]),
       'named in the answer',
     )
   }
@@ -138,7 +140,7 @@ t.test('Metadata creates a topic that is asked for by name, unless told not to',
   t.ok(there, 'made')
   t.match(
     (await metadata(wire, 4, ['../x'], true)).topics,
-    [{ errorCode: 17, name: '../x' }],
+    whole([{ errorCode: 17, name: '../x' }]),
     'INVALID_TOPIC_EXCEPTION',
   )
 })
@@ -201,7 +203,7 @@ t.test('with auto.create.topics.enable=false nothing is made', { skip: standing 
   const topic = unique('auto')
   for (let n = 0; n < 2; n++) {
     const answer = await metadata(wire, 4, [topic], true)
-    t.match(answer.topics, [{ errorCode: UNKNOWN_TOPIC_OR_PARTITION, name: topic }])
+    t.match(answer.topics, whole([{ errorCode: UNKNOWN_TOPIC_OR_PARTITION, name: topic }]))
   }
   t.same(
     (await metadata(wire, 1, null)).topics.map(({ name }) => name),

@@ -9,6 +9,7 @@ import { Client } from '../../client/client.ts'
 import { startCluster } from '../../src/testkit/embedded/embedded.ts'
 import { notInstalled } from '../install/cache.ts'
 import { until } from '../support/until.ts'
+import { whole } from '../support/whole.ts'
 import { run } from './clients.ts'
 
 interface GoRecord {
@@ -129,7 +130,7 @@ for (const library of ['franz-go', 'kafka-go', 'sarama']) {
     await admin.createTopics([{ name: topic, partitions: 1 }])
     await client.producer().send({ topic, key: 'plain', value: 'a', delayMs: 3_600_000 })
     await client.producer({ compression: 'gzip' }).send({ topic, key: 'end', value: 'b', delayMs: 3_600_000 })
-    t.match(await go(library, 'read', topic), [{ value: 'a' }, { value: 'b' }])
+    t.match(await go(library, 'read', topic), whole([{ value: 'a' }, { value: 'b' }]))
   })
 
   t.test(`${library} reads a compacted topic that was written with transactions`, { skip }, async (t) => {

@@ -11,6 +11,7 @@ import { Client } from '../../client/client.ts'
 import { kafkaJars, patienceMs } from '../support/java.ts'
 import { startProcessCluster } from '../support/process-cluster.ts'
 import { until } from '../support/until.ts'
+import { whole } from '../support/whole.ts'
 import { commandsFor, lograft } from '../tools/cli/executable.ts'
 import { missing, Peer } from './clients.ts'
 
@@ -86,7 +87,7 @@ t.test(
       values,
       Array.from({ length: sent }, (_, n) => `order:${n}`),
     )
-    t.match(await client.admin().committedOffsets('early'), [{ offset: early.events.length }])
+    t.match(await client.admin().committedOffsets('early'), whole([{ offset: early.events.length }]))
     const stored = await fetch(`${cluster.node(2).http}/schemas/ids/${schemaId}`)
     t.match(await stored.json(), { schema })
   },

@@ -9,6 +9,7 @@ import { startCluster } from '../../src/testkit/embedded/embedded.ts'
 import { newDirectory } from '../support/directory.ts'
 import { kafkaJars, patienceMs } from '../support/java.ts'
 import { until } from '../support/until.ts'
+import { whole } from '../support/whole.ts'
 
 t.setTimeout(4 * patienceMs)
 
@@ -79,7 +80,7 @@ t.test('kafka-console-producer, kafka-console-consumer and kafka-consumer-groups
   const groups = tool('consumer.group.ConsumerGroupCommand')
   t.match(await groups('--describe --group readers'), /readers +lines +0 +2 +3 +1 /, 'offset, end and lag')
   await groups('--reset-offsets --group readers --topic lines --to-offset 1 --execute')
-  t.match(await admin.committedOffsets('readers'), [{ offset: 1 }])
+  t.match(await admin.committedOffsets('readers'), whole([{ offset: 1 }]))
 })
 
 t.test('kafka-delete-records and kafka-get-offsets', { skip }, async (t) => {

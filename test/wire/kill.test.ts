@@ -9,6 +9,7 @@ import t, { type Test } from 'tap'
 import type { BrokerProcess } from '../support/broker-process.ts'
 import { isLongRun } from '../support/long-run.ts'
 import { startBroker } from '../support/process-cluster.ts'
+import { whole } from '../support/whole.ts'
 import { allBatches } from './batches.ts'
 import { missing, Peer } from './clients.ts'
 import { Member } from './observed-member.ts'
@@ -47,7 +48,7 @@ function librdkafka(t: Test, bootstrap: string, topic: string): Steady {
     if (done?.event !== 'done') throw new Error('it never settled')
     t.match(
       done,
-      { acked: done.sent, failed: [] },
+      whole({ acked: done.sent, failed: [] }),
       'librdkafka: everything it sent was acknowledged in the end',
     )
     return done.sent

@@ -6,6 +6,7 @@ import { Client } from '../../client/client.ts'
 import { startCluster } from '../../src/testkit/embedded/embedded.ts'
 import { kafkaJars, patienceMs } from '../support/java.ts'
 import { until } from '../support/until.ts'
+import { whole } from '../support/whole.ts'
 
 t.setTimeout(4 * patienceMs)
 
@@ -62,9 +63,10 @@ t.test(
     await until('the topic is created', async () => (await partitions())?.length === 2, patienceMs)
     const translated = async () => (await west.admin.committedOffsets('billing')).map(({ offset }) => offset)
     await until('the offsets are translated', async () => `${await translated()}` === '10,10', patienceMs)
-    t.match(await west.admin.describeConfigs({ type: 'topic', name: mirrored }, ['retention.ms']), [
-      { value: '86400000' },
-    ])
+    t.match(
+      await west.admin.describeConfigs({ type: 'topic', name: mirrored }, ['retention.ms']),
+      whole([{ value: '86400000' }]),
+    )
 
     await send(20, 40)
     const copied: string[] = []

@@ -3,6 +3,7 @@
 /** Brokers that return with an empty disk or an older copy, and brokers that know one address of their cluster. */
 import t from 'tap'
 import { clusterLog, SimulatedCluster } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 
 const run = (brokers: number, scenario: (cluster: SimulatedCluster) => Promise<void>) =>
   SimulatedCluster.run({ brokers }, scenario)
@@ -100,9 +101,10 @@ t.test('a copy from the same run is detected by the leaders, and counts again wh
     await cluster.setFiles(3, copy)
     await cluster.start(3)
     await cluster.pass(2000)
-    t.match(cluster.eventsOf(1, 'replica.voter.estranged'), [
-      { message: /counts again when it has caught up/ },
-    ])
+    t.match(
+      cluster.eventsOf(1, 'replica.voter.estranged'),
+      whole([{ message: /counts again when it has caught up/ }]),
+    )
     await cluster.stop(2)
     t.equal(await cluster.produce('orders', ['d']), 3)
   }),
@@ -180,7 +182,7 @@ t.test('the only replica of a partition stays offline until an operator accepts 
     await cluster.reassign('single', [3])
     await cluster.produce('single', ['a'])
     await replaceDisk(cluster, 3)
-    t.match(cluster.eventsOf(3, 'partition.offline'), [{ message: /empty disk or an older copy/ }])
+    t.match(cluster.eventsOf(3, 'partition.offline'), whole([{ message: /empty disk or an older copy/ }]))
     await cluster.stop(3)
     cluster.acceptLoss(3, directory, '100')
     await cluster.start(3)
@@ -214,7 +216,10 @@ t.test('an empty broker does not take over the id of one that is running', (t) =
     await startWithOrders(cluster)
     void cluster.impostorOf(3).start()
     await cluster.pass(5000)
-    t.match(cluster.eventsOf(-3, 'cluster.admission.waits'), [{ message: /a broker with id 3 is running/ }])
+    t.match(
+      cluster.eventsOf(-3, 'cluster.admission.waits'),
+      whole([{ message: /a broker with id 3 is running/ }]),
+    )
     t.strictSame(
       cluster.events.filter(({ event }) => event === 'broker.disk.replaced'),
       [],
@@ -280,7 +285,7 @@ t.test('a broker with --join founds no cluster while nobody responds', (t) =>
     const joined = cluster.start(4)
     await cluster.pass(5000)
     t.notOk(cluster.machine(4).isUp)
-    t.match(cluster.eventsOf(4, 'cluster.admission.waits'), [{ message: /connect to n1:9093: \w+/ }])
+    t.match(cluster.eventsOf(4, 'cluster.admission.waits'), whole([{ message: /connect to n1:9093: \w+/ }]))
     await Promise.all([joined, cluster.start(1, 2, 3)])
   }),
 )

@@ -2,6 +2,7 @@
 /** The moves that no failure forces: new brokers, disks and leaders, and how they yield to an operator. */
 import t from 'tap'
 import { values } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 import { absenceMs, BalancedCluster, times } from './balanced-cluster.ts'
 
 t.test('a new broker is filled, and then nothing moves', (t) =>
@@ -31,7 +32,7 @@ t.test('a full disk is relieved and not filled again, and full disks everywhere 
     await sim.pass(2 * absenceMs)
     fill(2)
     await cluster.untilState('blocked', /more than 80 % full on broker 2/)
-    t.match((await cluster.describe()).brokers, [{ diskPercent: 90 }, { diskPercent: 90 }])
+    t.match((await cluster.describe()).brokers, whole([{ diskPercent: 90 }, { diskPercent: 90 }]))
     t.strictSame(cluster.reasons, ['disk'])
   }),
 )
@@ -89,7 +90,7 @@ t.test(
       cluster.kill(3)
       await sim.startReassignment('orders', [1, 3])
       await cluster.untilState('blocked', /until an operator's reassignment is finished/)
-      t.match(await cluster.admin((admin) => admin.listPartitionReassignments()), [{ adding: [3] }])
+      t.match(await cluster.admin((admin) => admin.listPartitionReassignments()), whole([{ adding: [3] }]))
       t.strictSame(cluster.reasons, ['drain'])
     })
   },

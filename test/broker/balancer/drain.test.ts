@@ -2,6 +2,7 @@
 /** Drains, with the balancer off. */
 import t from 'tap'
 import { values } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 import { BalancedCluster, times } from './balanced-cluster.ts'
 
 const settings = { 'lograft.balancer.enable': false }
@@ -24,7 +25,7 @@ t.test('a drain empties a broker, keeps new replicas away over a restart, and ca
     await t.rejects(cluster.sim.startReassignment('orders', [3]), refusal)
     await cluster.admin((admin) => admin.cancelDrain(3))
     await cluster.create('explicit', [[3]])
-    t.match(await cluster.describe(), { state: 'off', moves: [] })
+    t.match(await cluster.describe(), whole({ state: 'off', moves: [] }))
     t.strictSame(cluster.reasons, ['drain', 'drain'])
   }),
 )
@@ -67,7 +68,10 @@ t.test('moves are throttled and few, and continue as the balancer’s under a ne
     })
     await sim.pass(1500)
     const before = await cluster.describe()
-    t.match(before, { state: 'moving', waiting: 3, moves: { length: 2, 0: { to: [5], reason: 'drain' } } })
+    t.match(
+      before,
+      whole({ state: 'moving', waiting: 3, moves: { length: 2, 0: { to: [5], reason: 'drain' } } }),
+    )
     cluster.kill((await cluster.admin((admin) => admin.describeQuorum())).leader)
     await cluster.untilState('moving')
     t.strictSame((await cluster.describe()).moves, before.moves)

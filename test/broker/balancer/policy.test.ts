@@ -6,6 +6,7 @@ import { type BalancerView, decide, type ReasonedMove } from '../../../src/broke
 import { addedBy, planMoves } from '../../../src/planner/plan.ts'
 import fc from '../../support/fast-check.ts'
 import { isLongRun } from '../../support/long-run.ts'
+import { whole } from '../../support/whole.ts'
 import { brokerView, partitionView, viewOf } from './views.ts'
 
 const diskBytes = 1000
@@ -196,5 +197,5 @@ t.test('the only free host replaces the replica that is down, not the one that i
     brokerView(4),
   ]
   const partitions = [partitionView('a', 0, [1, 2, 3], { health: 'degraded' })]
-  t.match(runSteps(decide(viewOf(brokers, partitions))).moves, [{ to: [1, 2, 4], reason: 'absence' }])
+  t.match(runSteps(decide(viewOf(brokers, partitions))).moves, whole([{ to: [1, 2, 4], reason: 'absence' }]))
 })

@@ -2,6 +2,7 @@
 // @release
 /** Brokers find their cluster after the balancer has replaced the controllers that founded it. */
 import t from 'tap'
+import { whole } from '../../support/whole.ts'
 import { BalancedCluster } from './balanced-cluster.ts'
 
 /** Restarts the active controller until it is broker `id`. */
@@ -90,7 +91,7 @@ t.test('once dialed, all three found no cluster, until the old one is stopped an
     void cluster.start(3)
     await sim.pass(3000)
     t.notOk(sim.machines.slice(0, 3).some(({ isUp }) => isUp))
-    t.match(sim.eventsOf(1, 'cluster.founding.refused'), [{ message: /start it with --join/ }])
+    t.match(sim.eventsOf(1, 'cluster.founding.refused'), whole([{ message: /start it with --join/ }]))
     cluster.kill(...sim.ids)
     await cluster.start(1, 2, 3)
     t.strictSame(await cluster.admin((admin) => admin.listTopics()), [])

@@ -2,6 +2,7 @@
 /** Which controllers with empty disks found a cluster. */
 import t from 'tap'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 
 const longMs = 8000
 
@@ -37,9 +38,10 @@ t.test('two new controllers wait for the third, and name it', async (t) => {
       const started = cluster.start(1, 2)
       await cluster.pass(2 * longMs)
       t.strictSame(serving(cluster), [])
-      t.match(cluster.eventsOf(1, 'cluster.founding.waits'), [
-        { message: /^this broker waits for controller 3 at n3:\d+\./, peers: [3] },
-      ])
+      t.match(
+        cluster.eventsOf(1, 'cluster.founding.waits'),
+        whole([{ message: /^this broker waits for controller 3 at n3:\d+\./, peers: [3] }]),
+      )
       await Promise.all([started, cluster.start(3)])
       await cluster.createTopic('orders', 3)
       t.equal(await cluster.produce('orders', ['a']), 0)
@@ -71,7 +73,10 @@ t.test('two empty disks found no cluster when the third controller refuses them'
     void cluster.start(1, 2)
     await cluster.pass(longMs)
     t.strictSame(serving(cluster), [3])
-    t.match(cluster.eventsOf(1, 'cluster.founding.refused'), [{ level: 'warn', message: /a different disk/ }])
+    t.match(
+      cluster.eventsOf(1, 'cluster.founding.refused'),
+      whole([{ level: 'warn', message: /a different disk/ }]),
+    )
 
     await cluster.stop(3)
     await cluster.pass(longMs)

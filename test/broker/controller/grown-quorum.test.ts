@@ -2,6 +2,7 @@
 import t from 'tap'
 import { peerPort } from '../../support/machine.ts'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 
 const name = (cluster: SimulatedCluster, ids: string, broker = '') =>
   cluster.withClient((client) =>
@@ -65,6 +66,6 @@ t.test('a broker that has joined a single one does not take itself for a control
     await cluster.machine(2).serve({ peerPort })
     await cluster.stop(1)
     const { brokers } = await cluster.withClient((client) => client.admin().describeBalancer())
-    t.match(brokers, [{ nodeId: 1 }, { nodeId: 2, shouldVote: false }])
+    t.match(brokers, whole([{ nodeId: 1 }, { nodeId: 2, shouldVote: false }]))
   }),
 )

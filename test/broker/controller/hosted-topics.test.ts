@@ -5,6 +5,7 @@ import t from 'tap'
 import { CreatePartitions } from '../../../src/protocol/apis/create-partitions.ts'
 import { DeleteRecords } from '../../../src/protocol/apis/delete-records.ts'
 import { dataDir, Node } from '../../support/node.ts'
+import { whole } from '../../support/whole.ts'
 
 t.test('after DeleteTopics, a new topic of the same name is empty', async (t) => {
   const node = await Node.start(t)
@@ -120,7 +121,10 @@ t.test('fifty clients ask at once for an unknown topic, and one is created', asy
   const answers = await Promise.all(clients.map((client) => client.metadata(['events'], true)))
   const ids = new Set<string>()
   for (const { topics } of answers) {
-    t.match(topics, [{ errorCode: 0, partitions: [{ leaderId: 1 }, { leaderId: 1 }, { leaderId: 1 }] }])
+    t.match(
+      topics,
+      whole([{ errorCode: 0, partitions: [{ leaderId: 1 }, { leaderId: 1 }, { leaderId: 1 }] }]),
+    )
     ids.add(topics[0]?.topicId ?? '')
   }
   t.equal(ids.size, 1)
@@ -161,7 +165,7 @@ t.test('a thousand partitions in one request, and more added later', async (t) =
     timeoutMs: 1000,
     validateOnly: false,
   })
-  t.match(results, [{ errorCode: 0 }])
+  t.match(results, whole([{ errorCode: 0 }]))
   t.equal(await node.produce('wide', ['y'], { partition: 1099 }), 0)
   await node.restart()
   t.strictSame(await node.consume('wide', { partition: 1099 }), ['y'])
@@ -195,12 +199,12 @@ t.test("clients cannot change the groups' topic", async (t) => {
     timeoutMs: 1000,
     validateOnly: false,
   })
-  t.match(results, [{ errorMessage: /internal: its partitions are fixed/ }])
+  t.match(results, whole([{ errorMessage: /internal: its partitions are fixed/ }]))
   const { topics } = await node.ask(DeleteRecords, {
     topics: [{ name: internal, partitions: [{ partitionIndex: 0, offset: -1 }] }],
     timeoutMs: 1000,
   })
-  t.match(topics[0]?.partitions, [{ errorCode: 17 }])
-  t.match((await node.metadata([internal])).topics, [{ isInternal: true }])
+  t.match(topics[0]?.partitions, whole([{ errorCode: 17 }]))
+  t.match((await node.metadata([internal])).topics, whole([{ isInternal: true }]))
   t.equal(await node.committed('billing', 'orders'), 5)
 })

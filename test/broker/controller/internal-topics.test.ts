@@ -8,6 +8,7 @@ import { ProcessClock } from '../../../src/testkit/world/process-clock.ts'
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 import { hostOf, port } from '../../support/machine.ts'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 
 t.test('a broker that loses the race to create an internal topic uses that of the winner', (t) =>
   SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
@@ -26,7 +27,7 @@ t.test('a broker that loses the race to create an internal topic uses that of th
           client.request(id, FindCoordinator, () => ({ keyType, coordinatorKeys: ['a'] })),
         ),
       )
-      for (const { coordinators } of responses) t.match(coordinators, [{ errorCode: 0 }])
+      for (const { coordinators } of responses) t.match(coordinators, whole([{ errorCode: 0 }]))
     }
     client.close()
   }),

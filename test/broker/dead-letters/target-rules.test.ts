@@ -6,6 +6,7 @@ import { alterGroup } from '../../handlers/configs/group-configs.ts'
 import { grant, startSecured } from '../../handlers/security/secured.ts'
 import { type Asker, Member } from '../../handlers/share/member.ts'
 import { Node } from '../../support/node.ts'
+import { whole } from '../../support/whole.ts'
 import { consent, copying, Queue, target, topicConfig } from './queue.ts'
 
 const prefix = 'errors.deadletterqueue.topic.name.prefix'
@@ -131,6 +132,6 @@ t.test('a worker needs no right on the dead-letter topic, and cannot choose or r
   const member = new Member(timed, { groupId, memberId: 'a' }, topicId)
   t.equal(await member.fetch(), '0-0#1')
   t.equal(await member.acknowledge('reject 0'), 'NONE')
-  t.match(await node.inTime(admin.fetch(target, { maxWaitMs: 1000 })), { values: ['job'] })
+  t.match(await node.inTime(admin.fetch(target, { maxWaitMs: 1000 })), whole({ values: ['job'] }))
   t.equal(await ann.fetch(target, {}), 'TOPIC_AUTHORIZATION_FAILED')
 })

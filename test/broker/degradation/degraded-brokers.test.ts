@@ -2,6 +2,7 @@
 import t from 'tap'
 import type { Admin } from '../../../client/client.ts'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 
 const settings = {
   'lograft.heartbeat.ms': 300,
@@ -84,7 +85,7 @@ class Scene {
 t.test('a starved broker gives up everything, and returns a minute after it is well', (t) =>
   Scene.run(async (scene) => {
     await scene.starve([1], 28)
-    t.match(scene.demotions, [{ node: 1, cause: 'cpu' }])
+    t.match(scene.demotions, whole([{ node: 1, cause: 'cpu' }]))
     t.same(await scene.slowCauses(), ['cpu', null, null])
     t.not((await scene.admin.describeQuorum()).leader, 1)
     await scene.cluster.pass(50_000)
@@ -98,7 +99,7 @@ t.test('a slow disk loses its idle partitions too, and only probes bring them ba
   Scene.run(async (scene) => {
     scene.cluster.machine(1).syncMaxMs = 1000
     await scene.write(25)
-    t.match(scene.demotions, [{ node: 1, cause: 'disk' }])
+    t.match(scene.demotions, whole([{ node: 1, cause: 'disk' }]))
     await scene.cluster.pass(80_000)
     t.equal((await scene.led())[0], 0)
     scene.cluster.machine(1).syncMaxMs = 4
@@ -146,7 +147,7 @@ t.test('a distant broker keeps leading until its link stalls again and again', (
       for (const to of others) cluster.net.clog('n1', to, 250)
       await cluster.pass(650)
     }
-    t.match(scene.demotions, [{ node: 1, cause: 'link' }])
+    t.match(scene.demotions, whole([{ node: 1, cause: 'link' }]))
     t.same(await scene.slowCauses(), ['link', null, null])
   }),
 )
@@ -156,7 +157,7 @@ t.test('slowness that follows the partitions is not passed on', (t) =>
     await scene.starve([1], 28)
     await scene.starve([2], 100)
     await scene.starve([1], 40)
-    t.match(scene.demotions, [{ node: 1 }])
+    t.match(scene.demotions, whole([{ node: 1 }]))
     t.same(await scene.led(), [6, 0, 0])
   }),
 )
@@ -166,7 +167,7 @@ t.test('an operator sets and clears the state, which survives a restart and yiel
     const { cluster, admin } = scene
     await t.rejects(scene.setMode('1', 'maybe'), /auto, always/)
     await scene.setMode('1', 'always')
-    t.match(scene.demotions, [{ node: 1, cause: 'operator' }])
+    t.match(scene.demotions, whole([{ node: 1, cause: 'operator' }]))
     await cluster.stop(1)
     await cluster.start(1)
     await cluster.pass(10_000)
@@ -223,7 +224,7 @@ t.test('a frozen file system is named although no sync begins', (t) =>
     await cluster.produce('orders', ['a'])
     await cluster.pass(25_000)
     const vitals = await cluster.withClient((client) => client.admin().describeVitals())
-    t.has(vitals, [{ slowCause: null }, { slowCause: 'disk' }, { slowCause: null }])
+    t.has(vitals, whole([{ slowCause: null }, { slowCause: 'disk' }, { slowCause: null }]))
     end()
   }),
 )

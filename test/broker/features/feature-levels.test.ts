@@ -5,6 +5,7 @@ import type { Client } from '../../../client/client.ts'
 import { readIdentity } from '../../../src/broker/storage/identity.ts'
 import { baseLevel, newestLevel } from '../../../src/machines/cluster/features.ts'
 import { RealTimeCluster } from '../../support/real-time-cluster.ts'
+import { whole } from '../../support/whole.ts'
 
 const settings = { 'offsets.topic.num.partitions': 1, 'transaction.state.log.num.partitions': 1 }
 const all = [1, 2, 3]
@@ -59,7 +60,7 @@ t.test(
       all.map(() => baseLevel),
       'a dry run fences nothing',
     )
-    t.match(brokers.eventsOf(3, 'feature.level.pending'), [{ message: /lograft cluster upgrade/ }])
+    t.match(brokers.eventsOf(3, 'feature.level.pending'), whole([{ message: /lograft cluster upgrade/ }]))
 
     await finalize(client)
     t.equal(await levelOf(client), newestLevel)

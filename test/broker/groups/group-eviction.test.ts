@@ -3,6 +3,7 @@
 import t, { type Test } from 'tap'
 import { ListGroups } from '../../../src/protocol/apis/list-groups.ts'
 import { Node } from '../../support/node.ts'
+import { whole } from '../../support/whole.ts'
 
 const day = 86_400_000
 const pin = { 'cleanup.policy': 'snapshot', 'lograft.snapshot.pin.groups': 'other, pinned' }
@@ -50,7 +51,7 @@ for (const limit of [{ heapBytesMax: 3_000_000 }, { 'lograft.groups.max': 200 }]
     t.strictSame(await committed(node), { pinned: 2, behind: -1, done: -1 })
     t.match(
       node.events.filter(({ event }) => event === 'group.evicted'),
-      [{ level: 'warn', groupId: 'behind' }],
+      whole([{ level: 'warn', groupId: 'behind' }]),
     )
   })
 }

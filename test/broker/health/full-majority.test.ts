@@ -9,6 +9,7 @@ import type { Client, TopicMetadata } from '../../../client/client.ts'
 import { groupsTopicName } from '../../../src/broker/partitions/internal-topics.ts'
 import { isAheadOfManifest, uploadedEnd } from '../../../src/log/state/manifest.ts'
 import { planTrim } from '../../../src/operations/trim/trim-topic.ts'
+import { whole } from '../../support/whole.ts'
 import { low, record, Scene } from './full-disk-scene.ts'
 
 const orders = { topic: 'orders', partition: 0 }
@@ -102,7 +103,10 @@ t.test('a group reads and commits while the full follower has used all its space
       for await (const { offset } of consumer) offsets.push(Number(offset))
       await consumer.close()
       t.same([offsets[0], offsets.length], [7, 43])
-      t.match(await client.admin().groupOffsets({ groupId: 'billing', members: [] }), [{ committed: 50 }])
+      t.match(
+        await client.admin().groupOffsets({ groupId: 'billing', members: [] }),
+        whole([{ committed: 50 }]),
+      )
     })
   }),
 )
@@ -116,8 +120,8 @@ t.test('a read-only leader that may have missed a commit names no end, and reset
     await cluster.withClient(async (client) => {
       const list = (at: 'beginning' | 'end' | { timestamp: number }) =>
         client.admin({ timeoutMs: 2000 }).listOffsets([{ ...orders, at }])
-      t.match(await list('beginning'), [{ offset: 0 }])
-      t.match(await list({ timestamp: 1 }), [{ offset: 0 }])
+      t.match(await list('beginning'), whole([{ offset: 0 }]))
+      t.match(await list({ timestamp: 1 }), whole([{ offset: 0 }]))
       await t.rejects(list('end'), /OFFSET_NOT_AVAILABLE/)
       await t.rejects(list({ timestamp: Math.ceil(cluster.clock.now()) }), /OFFSET_NOT_AVAILABLE/)
       const [behind, ahead] = [follow(client, 48), follow(client, 51)]
@@ -207,7 +211,7 @@ t.test('local retention frees a full majority of a tiered partition, and loses n
     await scene.blockRecord(2, 3)
     await configure(scene, { 'local.retention.bytes': '0' })
     await untilAccepting(scene)
-    t.match((await scene.cluster.consume('orders')).slice(0, 20), Array(20).fill(record))
+    t.match((await scene.cluster.consume('orders')).slice(0, 20), whole(Array(20).fill(record)))
     t.equal(scene.replica(1).log.manifest.start, 0)
   }, tiering),
 )
@@ -259,7 +263,7 @@ t.test('a coordinator that cannot commit its epoch returns no offset until reten
       t.equal((await cluster.consume('orders')).length, 20, 'a consumer without a group is served')
       await configure(scene, { 'retention.ms': '1000' })
       await cluster.until(() => scene.broker(2).partition(topicId, 0)?.isReady === true)
-      t.match(await committed(), [{ committed: 20 }])
+      t.match(await committed(), whole([{ committed: 20 }]))
     },
     { settings: { 'offsets.topic.num.partitions': 1 } },
   ),
@@ -273,6 +277,6 @@ t.test('`topic empty` plans to delete what a read-only leader knows to be commit
       const [topic] = await client.admin().describeTopics(['orders'])
       return await planTrim(client.admin(), topic as TopicMetadata, { before: 'end' })
     })
-    t.match(trims, [{ ...orders, from: 0, to: 50, end: 50 }])
+    t.match(trims, whole([{ ...orders, from: 0, to: 50, end: 50 }]))
   }),
 )

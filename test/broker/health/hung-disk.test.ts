@@ -12,6 +12,7 @@ import { callStack } from '../../support/hanging-disk.ts'
 import { port } from '../../support/machine.ts'
 import type { SettingValues } from '../../support/settings.ts'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 
 const settings = { 'lograft.heartbeat.ms': 150, 'lograft.election.timeout.ms': 1500 }
 
@@ -200,7 +201,7 @@ t.test('a broker with a hung disk forwards no change that its outdated ACLs allo
 
     const wire = new WireClient({ net: net.at('client'), clock, host: hung.host, port, timeoutMs: 1000 })
     const response = await wire.ask(DeleteTopics, { topicNames: ['orders'], topics: [], timeoutMs: 1000 }, 5)
-    t.match(response?.responses, [{ errorMessage: /disk of this broker does not respond/ }])
+    t.match(response?.responses, whole([{ errorMessage: /disk of this broker does not respond/ }]))
     end()
     await cluster.pass(1000)
     t.not(await cluster.leaderNamedBy(hung.nodeId, 'orders'), undefined, 'the topic remains')
@@ -290,9 +291,10 @@ t.test('lograft.broker.degraded can be set and cleared for a broker that is down
       await cluster.stop(2)
       await alter('2', value)
       await cluster.start(2)
-      t.match(await client.admin().describeConfigs({ type: 'broker', name: '2' }, [setting]), [
-        { value: value ?? 'auto' },
-      ])
+      t.match(
+        await client.admin().describeConfigs({ type: 'broker', name: '2' }, [setting]),
+        whole([{ value: value ?? 'auto' }]),
+      )
     }
     t.match(await alter('9', 'always').catch((error: unknown) => error), { code: 'BROKER_ID_NOT_REGISTERED' })
   }),
@@ -315,6 +317,6 @@ t.test('the fence lasts until the broker has the ACLs that it has missed', (t) =
     const wire = new WireClient({ net: net.at('client'), clock, host: hung.host, port, timeoutMs: 5000 })
     while (!(await wire.ask(ApiVersions, {}, 0))) await cluster.pass(1)
     const response = await wire.ask(DeleteTopics, { topicNames: ['orders'], topics: [], timeoutMs: 4000 }, 5)
-    t.match(response?.responses, [{ errorCode: errorCode('TOPIC_AUTHORIZATION_FAILED') }])
+    t.match(response?.responses, whole([{ errorCode: errorCode('TOPIC_AUTHORIZATION_FAILED') }]))
   }, withAcls),
 )

@@ -3,6 +3,7 @@
 import t from 'tap'
 import { onTopic } from '../../../src/protocol/acl.ts'
 import { SimulatedCluster, values } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 
 const settings = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
@@ -74,7 +75,7 @@ t.test('a replica that a start finds damaged is reported until its topic is dele
     await cluster.stop(1)
     flip(cluster, `${directory}/journal`, 9)
     await cluster.start()
-    t.match(await damageOf(cluster), [{ topic: 'ledger', description: 'the replica is offline' }])
+    t.match(await damageOf(cluster), whole([{ topic: 'ledger', description: 'the replica is offline' }]))
     await cluster.withClient((client) => client.admin().deleteTopics(['ledger']))
     await untilDamage(cluster, 0)
   }),
@@ -93,6 +94,6 @@ t.test('a coordinator is reported if it cannot load its image, and not after a r
     t.match(holder(), /\.image$/)
     flip(cluster, holder(), 30)
     await cluster.start()
-    t.match(await damageOf(cluster), [{ topic: '__consumer_offsets' }])
+    t.match(await damageOf(cluster), whole([{ topic: '__consumer_offsets' }]))
   }),
 )

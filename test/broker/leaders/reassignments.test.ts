@@ -1,6 +1,7 @@
 /** Brokers that fail in the middle of a reassignment. */
 import t from 'tap'
 import { RealTimeCluster } from '../../support/real-time-cluster.ts'
+import { whole } from '../../support/whole.ts'
 
 t.test('a broker starts while its move to a single replica needs a broker that is away', async (t) => {
   const brokers = await RealTimeCluster.start(t, 3)
@@ -27,5 +28,5 @@ t.test('a broker starts while its move to a single replica needs a broker that i
   brokers.net.healAll()
   await starting
   await admin.awaitReassignments([partition])
-  t.match(await admin.describeTopics([partition.topic]), [{ partitions: [{ replicas: [2] }] }])
+  t.match(await admin.describeTopics([partition.topic]), whole([{ partitions: [{ replicas: [2] }] }]))
 })

@@ -12,6 +12,7 @@ import type { CompactionOptions, MalformedBatches } from '../../../src/log/compa
 import { emptyClusterState } from '../../../src/machines/cluster/state.ts'
 import { ManualClock } from '../../server/world.ts'
 import { type SettingValues, settingsOf } from '../../support/settings.ts'
+import { whole } from '../../support/whole.ts'
 
 /** A partition whose log has some dirty bytes, which a round of compaction removes. */
 class DirtyPartition {
@@ -160,12 +161,15 @@ t.test('a failure is reported, does not stop the others, and is tried again', as
   const { clock, events, compacted, cleaner } = startCleaner(t, [full, torn, good])
   await clock.advance(5000)
   t.strictSame(compacted(), ['p0.7'])
-  t.match(events, [
-    { level: 'warn', event: 'log.compaction.failed', partition: 'p0.9', message: /tries again in \d+ s/ },
-    { level: 'error', event: 'log.compaction.failed', partition: 'p0.8' },
-    { event: 'log.compacted' },
-    { level: 'warn', event: 'log.compaction.failed', partition: 'p0.9' },
-  ])
+  t.match(
+    events,
+    whole([
+      { level: 'warn', event: 'log.compaction.failed', partition: 'p0.9', message: /tries again in \d+ s/ },
+      { level: 'error', event: 'log.compaction.failed', partition: 'p0.8' },
+      { event: 'log.compacted' },
+      { level: 'warn', event: 'log.compaction.failed', partition: 'p0.9' },
+    ]),
+  )
   t.equal(cleaner.totals.failedPartitions, 2)
   t.strictSame(torn.damage, [torn.fault], 'damage is repaired as everywhere')
   t.strictSame(full.damage, [])
@@ -209,7 +213,7 @@ t.test('a log that keeps expired tombstones is due when its removal offset has p
   held.removal = { offset: 11, heldBy: [] }
   await clock.advance(3000)
   t.strictSame(compacted(), ['held'])
-  t.match(held.compactions, [{ removalOffset: 11 }])
+  t.match(held.compactions, whole([{ removalOffset: 11 }]))
   t.equal(cleaner.totals.heldPartitions, 0)
 })
 

@@ -13,6 +13,7 @@ import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 import type { DiskOperation } from '../../../src/testkit/world/sim-disk.ts'
 import { batchOf, topicId } from '../../handlers/fixture.ts'
 import { turns } from '../../server/world.ts'
+import { whole } from '../../support/whole.ts'
 import { Machine, type Opened } from './fixture.ts'
 
 const produce = (acks: number, records: Buffer) => ({
@@ -177,7 +178,7 @@ t.test('a retry of an idempotent producer is stored once, also after a restart',
   const attempt = (sequence: number, values: string[], producerEpoch = 0) =>
     send(broker, -1, batchOf(values, { producerId: 7, producerEpoch, baseSequence: sequence }))
   const answers = await Promise.all([attempt(0, ['a', 'b']), attempt(0, ['a', 'b']), attempt(2, ['c'])])
-  t.match(answers, [{ baseOffset: 0 }, { baseOffset: 0 }, { baseOffset: 2 }])
+  t.match(answers, whole([{ baseOffset: 0 }, { baseOffset: 0 }, { baseOffset: 2 }]))
   for (let sequence = 3; sequence < 6; sequence++) await attempt(sequence, [`s${sequence}`])
   machine.disk.kill()
   broker = await machine.open()
@@ -196,9 +197,10 @@ t.test('a retry of an idempotent producer is stored once, also after a restart',
   const described = await broker.ask(DescribeProducers, 0, {
     topics: [{ name: 'events', partitionIndexes: [0] }],
   })
-  t.match(described?.topics[0]?.partitions[0]?.activeProducers, [
-    { producerId: 7, producerEpoch: 1, lastSequence: 0 },
-  ])
+  t.match(
+    described?.topics[0]?.partitions[0]?.activeProducers,
+    whole([{ producerId: 7, producerEpoch: 1, lastSequence: 0 }]),
+  )
   await broker.close()
 })
 
@@ -253,7 +255,7 @@ t.test('ListOffsets finds records by time, and DeleteRecords moves the log start
   t.match(await list(broker, -2), { offset: 51 })
   t.match(await remove(-1), { errorCode: 0, lowWatermark: 120 })
   t.match(await list(broker, -2), { offset: 120, leaderEpoch: -1 })
-  t.match(await read(broker, 120), { errorCode: 0, highWatermark: 120, values: [] })
+  t.match(await read(broker, 120), whole({ errorCode: 0, highWatermark: 120, values: [] }))
   t.match(await send(broker, -1, batchOf(['next'])), { baseOffset: 120 })
   await broker.close()
 })

@@ -3,6 +3,7 @@ import { errorCode } from '../../../src/base/error-codes.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
 import { BatchBuilder } from '../../../src/records/records.ts'
 import { startHandlers } from '../../handlers/fixture.ts'
+import { whole } from '../../support/whole.ts'
 
 function batchOf(keys: readonly (string | null)[], codec: 'none' | 'zstd'): Buffer {
   const builder = new BatchBuilder({ codec })
@@ -24,15 +25,18 @@ t.test('a compacted topic refuses records without a key and names them', async (
   }
   for (const codec of ['none', 'zstd'] as const) {
     for (const policy of ['compact', 'compact,delete']) {
-      t.match(await produce(policy, batchOf(['a', null, '', null], codec)), {
-        errorCode: errorCode('INVALID_RECORD'),
-        errorMessage: 'record 1 of the batch has no key, and events-0 is compacted',
-        recordErrors: [
-          { batchIndex: 1, batchIndexErrorMessage: /needs a key/ },
-          { batchIndex: 3, batchIndexErrorMessage: /needs a key/ },
-        ],
-        end: 0,
-      })
+      t.match(
+        await produce(policy, batchOf(['a', null, '', null], codec)),
+        whole({
+          errorCode: errorCode('INVALID_RECORD'),
+          errorMessage: 'record 1 of the batch has no key, and events-0 is compacted',
+          recordErrors: [
+            { batchIndex: 1, batchIndexErrorMessage: /needs a key/ },
+            { batchIndex: 3, batchIndexErrorMessage: /needs a key/ },
+          ],
+          end: 0,
+        }),
+      )
       t.match(
         await produce(policy, batchOf(['a', ''], codec)),
         { errorCode: 0, end: 2 },

@@ -3,6 +3,7 @@
 /** Every replica of a compacted partition serves the same state, however long it was offline. */
 import t from 'tap'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { CompactedCluster, compacted, partition, topic } from './compacted-cluster.ts'
 
 for (const policy of ['compact', 'compact,delete']) {
@@ -80,7 +81,7 @@ t.test('a replica that has the tombstone but has not compacted holds it back', a
     heldBy = described?.tombstones?.heldBy ?? []
     return heldBy.length > 0 && heldBy.every(({ nodeId }) => nodeId !== 2)
   })
-  t.match(heldBy, [{ nodeId: 3, reason: 'compaction' }])
+  t.match(heldBy, whole([{ nodeId: 3, reason: 'compaction' }]))
 })
 
 t.test(
@@ -110,9 +111,10 @@ t.test('DescribeRetention and an event tell that an offline broker holds back re
   await cluster.churn([1, 2])
   await brokers.until(async () => (await tombstones())?.heldBy.length === 1)
   t.strictSame((await tombstones())?.heldBy, [{ nodeId: 3, reason: 'offline' }])
-  t.match(brokers.eventsOf(1, 'log.compaction.held'), [
-    { level: 'warn', partition: `${topic}-0`, message: /broker 3 is offline/ },
-  ])
+  t.match(
+    brokers.eventsOf(1, 'log.compaction.held'),
+    whole([{ level: 'warn', partition: `${topic}-0`, message: /broker 3 is offline/ }]),
+  )
   t.equal(brokers.eventsOf(1, 'log.compaction.held').length, 1)
   await brokers.start(3)
   await brokers.until(async () => (await tombstones())?.heldBy.length === 0)

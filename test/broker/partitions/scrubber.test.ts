@@ -2,6 +2,7 @@
 /** Damage to batches that a running broker has written is found and repaired, and takes no partition offline. */
 import t from 'tap'
 import { clusterLog, SimulatedCluster, values } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 
 const topic = 'ledger'
 const sent = values('v', 12)
@@ -206,9 +207,10 @@ t.test("a coordinator's damaged log or image is stored again from memory", (t) =
         await cluster.pass(1000)
         cluster.machine(1).kill()
         await cluster.start()
-        t.match(await cluster.withClient((client) => client.admin().committedOffsets('billing')), [
-          { offset: round + 2 },
-        ])
+        t.match(
+          await cluster.withClient((client) => client.admin().committedOffsets('billing')),
+          whole([{ offset: round + 2 }]),
+        )
       }
     },
   ),

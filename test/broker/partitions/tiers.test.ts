@@ -7,6 +7,7 @@ import { copyKey, encodeCopy } from '../../../src/remote/manifest-copy.ts'
 import { buildIndexObject } from '../../../src/remote/object-format.ts'
 import type { SimObjectStore } from '../../../src/testkit/world/sim-object-store.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { run, send, values } from '../../tools/backup/site.ts'
 import { newStore, retentionOf, tiered, withStore } from '../../tools/tiered-site.ts'
 
@@ -63,19 +64,22 @@ t.test('each offset has one row with its tier, and an outage holds back eviction
 
   const get = async (path: string) => (await fetch(`${site.cluster.brokers[0]?.http}/api/${path}`)).json()
   const { remoteBytes, localBytes: bytes } = tiers ?? {}
-  t.match(await get('topics/orders'), { partitions: [{ logStart: 0, bytes, remoteBytes }] })
-  t.match(await get('stats/topics?name=orders'), { items: [{ records: 11, bytes, remoteBytes }] })
-  t.match(await get('topics/orders/retention'), [
-    {
-      tiers,
-      segments: [
-        { tier: 'remote' },
-        { tier: 'remote' },
-        { tier: 'both', eviction: Object },
-        { tier: 'local' },
-      ],
-    },
-  ])
+  t.match(await get('topics/orders'), whole({ partitions: [{ logStart: 0, bytes, remoteBytes }] }))
+  t.match(await get('stats/topics?name=orders'), whole({ items: [{ records: 11, bytes, remoteBytes }] }))
+  t.match(
+    await get('topics/orders/retention'),
+    whole([
+      {
+        tiers,
+        segments: [
+          { tier: 'remote' },
+          { tier: 'remote' },
+          { tier: 'both', eviction: Object },
+          { tier: 'local' },
+        ],
+      },
+    ]),
+  )
   const plain = [
     await retentionOf(site, 'plain'),
     await get('topics/plain'),
@@ -105,12 +109,15 @@ t.test('100,000 objects make a few rows, and a preview is exact to one object', 
 
   const url = `${site.cluster.brokers[0]?.http}/api/topics/large/timeline?set=retention.bytes=12345000`
   const preview = await (await fetch(url)).text()
-  t.match(JSON.parse(preview), { partitions: [{ deletion: { logStart: 876_550, bytes: 87_655_000 } }] })
+  t.match(
+    JSON.parse(preview),
+    whole({ partitions: [{ deletion: { logStart: 876_550, bytes: 87_655_000 } }] }),
+  )
   t.ok(preview.length < 10_000)
   store.faults.state = 'down'
   t.match(
     await (await fetch(url)).json(),
-    { partitions: [{ deletion: { logStart: 876_000 } }] },
+    whole({ partitions: [{ deletion: { logStart: 876_000 } }] }),
     'coarser in an outage',
   )
 })

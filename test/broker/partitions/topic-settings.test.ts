@@ -9,6 +9,7 @@ import { CreateTopics } from '../../../src/protocol/apis/create-topics.ts'
 import { DescribeConfigs } from '../../../src/protocol/apis/describe-configs.ts'
 import { IncrementalAlterConfigs } from '../../../src/protocol/apis/incremental-alter-configs.ts'
 import { Node } from '../../support/node.ts'
+import { whole } from '../../support/whole.ts'
 
 const kib = 'x'.repeat(1024)
 
@@ -36,7 +37,7 @@ t.test('max.message.bytes: the topic overrides the broker, and that all brokers'
     resources: [{ resourceType: 2, resourceName: 'orders', configs: [] }],
     validateOnly: false,
   })
-  t.match(responses, [{ errorCode: 0 }])
+  t.match(responses, whole([{ errorCode: 0 }]))
   t.equal(await isAcceptedAlsoAfterRestart(), true)
 })
 
@@ -137,7 +138,7 @@ t.test('an unsupported setting is refused with an explanation, and nothing chang
       ],
       timeoutMs: 1000,
     })
-    t.match(topics, [{ errorCode: 40, errorMessage: sentence }], `create with ${name}=${value}`)
+    t.match(topics, whole([{ errorCode: 40, errorMessage: sentence }]), `create with ${name}=${value}`)
     t.match(await node.alter({ topic: 'orders' }, { 'retention.bytes': '5', [name]: value }), {
       error: 'INVALID_CONFIG',
       message: sentence,
@@ -279,10 +280,10 @@ t.test("a setting that tunes Kafka's threads is accepted at run time, described,
     const { results } = await node.ask(DescribeConfigs, {
       resources: [{ resourceType: 4, resourceName: broker, configurationKeys: [name] }],
     })
-    t.match(results[0]?.configs, [{ name, value: '16' }])
+    t.match(results[0]?.configs, whole([{ name, value: '16' }]))
     t.match(
       node.events.findLast(({ event }) => event === 'config.ignored'),
-      { names: [name] },
+      whole({ names: [name] }),
     )
   }
 })

@@ -8,6 +8,7 @@ import * as batch from '../../../src/records/batch.ts'
 import { batchPositions } from '../../../src/records/scan.ts'
 import { batchOf, topicId } from '../../handlers/fixture.ts'
 import { turns } from '../../server/world.ts'
+import { whole } from '../../support/whole.ts'
 import { Machine, type Opened } from './fixture.ts'
 
 const produceVersion = 12
@@ -74,16 +75,20 @@ t.test('read_committed ends before the oldest open transaction', async (t) => {
   send(partition)
   send(partition, { id: 8 })
   await committed(broker)
-  t.match(await fetch(broker, 0), { lastStableOffset: 1, highWatermark: 3, offsets: [0], aborted: [] })
-  t.match(await fetch(broker, 0, { isolationLevel: 0 }), { offsets: [0, 1, 2], aborted: null })
+  t.match(await fetch(broker, 0), whole({ lastStableOffset: 1, highWatermark: 3, offsets: [0], aborted: [] }))
+  t.match(await fetch(broker, 0, { isolationLevel: 0 }), whole({ offsets: [0, 1, 2], aborted: null }))
   end(partition, false, { id: 8 })
   await committed(broker)
-  t.match(await fetch(broker, 1), { lastStableOffset: 1, offsets: [], aborted: [] }, 'an older one is open')
+  t.match(
+    await fetch(broker, 1),
+    whole({ lastStableOffset: 1, offsets: [], aborted: [] }),
+    'an older one is open',
+  )
   end(partition, true)
   await committed(broker)
   const all = { lastStableOffset: 5, offsets: [0, 1, 2, 3, 4], aborted: [[8, 2]] }
-  t.match(await fetch(broker, 0), all, 'markers are part of the answer')
-  t.match(await fetch(broker, 4), { offsets: [4], aborted: [] }, 'the marker lies below')
+  t.match(await fetch(broker, 0), whole(all), 'markers are part of the answer')
+  t.match(await fetch(broker, 4), whole({ offsets: [4], aborted: [] }), 'the marker lies below')
   await broker.close()
 })
 
@@ -98,7 +103,7 @@ t.test('a waiting read_committed fetch is answered when the transaction ends', a
   await turns()
   t.equal(isAnswered, false, 'records of an open transaction do not count')
   end(broker.partition, true)
-  t.match(await answer, { offsets: [0, 1] })
+  t.match(await answer, whole({ offsets: [0, 1] }))
   await broker.close()
 })
 
@@ -118,12 +123,12 @@ t.test('aborted transactions are known after a restart, in old segments, too', a
       await broker.close()
       broker = await machine.open({}, 400)
     }
-    t.match(await fetch(broker, 0), { lastStableOffset: 40, aborted })
-    t.match(await fetch(broker, 20), { aborted: aborted.slice(5) })
+    t.match(await fetch(broker, 0), whole({ lastStableOffset: 40, aborted }))
+    t.match(await fetch(broker, 20), whole({ aborted: aborted.slice(5) }))
   }
   t.equal(end(broker.partition, true, { epoch: 21 }), 41)
   await committed(broker)
-  t.match(await fetch(broker, 40), { lastStableOffset: 42, aborted: [] })
+  t.match(await fetch(broker, 40), whole({ lastStableOffset: 42, aborted: [] }))
   await broker.close()
 })
 
@@ -148,9 +153,9 @@ t.test('ListOffsets by isolation level, and the producers of a partition', async
     return answer?.topics[0]?.partitions[0]?.activeProducers
   }
   const open = { producerId: 7, producerEpoch: 0, lastSequence: 0, coordinatorEpoch: -1 }
-  t.match(await producers(), [{ ...open, currentTxnStartOffset: 1 }])
+  t.match(await producers(), whole([{ ...open, currentTxnStartOffset: 1 }]))
   end(partition, false)
-  t.match(await producers(), [{ producerEpoch: 1, coordinatorEpoch: 3, currentTxnStartOffset: -1 }])
+  t.match(await producers(), whole([{ producerEpoch: 1, coordinatorEpoch: 3, currentTxnStartOffset: -1 }]))
   await broker.close()
 })
 
@@ -184,10 +189,10 @@ t.test('records may be deleted while their transaction is open, as in Kafka', as
   send(partition, { sequence: 1 })
   await committed(broker)
   t.equal(await partition.deleteRecords(1), 1)
-  t.match(await fetch(broker, 1), { errorCode: 0, lastStableOffset: 1, highWatermark: 2, offsets: [] })
+  t.match(await fetch(broker, 1), whole({ errorCode: 0, lastStableOffset: 1, highWatermark: 2, offsets: [] }))
   end(partition, false)
   await committed(broker)
-  t.match(await fetch(broker, 1), { lastStableOffset: 3, offsets: [1, 2], aborted: [[7, 0]] })
+  t.match(await fetch(broker, 1), whole({ lastStableOffset: 3, offsets: [1, 2], aborted: [[7, 0]] }))
   await broker.close()
 })
 

@@ -1,6 +1,7 @@
 // @slow
 /** A replica is restored when a release without coordinated compaction has cleaned what it still lacks. */
 import t from 'tap'
+import { whole } from '../../support/whole.ts'
 import { CompactedCluster } from './compacted-cluster.ts'
 
 /** Leaves on broker 1 what such a release does, which names its checkpoint differently. */
@@ -20,9 +21,10 @@ t.test('a replica that was behind is set aside and copied again', async (t) => {
   await compactAsOlderRelease(cluster, [1, 2])
   await brokers.start(3)
   await brokers.until(() => brokers.eventsOf(3, 'partition.repaired').length > 0)
-  t.match(brokers.eventsOf(3, 'partition.quarantined'), [
-    { message: /an older release on broker 1 has compacted/ },
-  ])
+  t.match(
+    brokers.eventsOf(3, 'partition.quarantined'),
+    whole([{ message: /an older release on broker 1 has compacted/ }]),
+  )
   t.strictSame(await cluster.stateOn(3), { kept: '1' })
 })
 

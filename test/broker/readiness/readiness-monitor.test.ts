@@ -1,6 +1,7 @@
 /** Readiness of whole brokers in virtual time. An election timeout is 400 ms. */
 import t from 'tap'
 import { SimulatedCluster, values } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 
 const run = (brokers: number, scenario: (cluster: SimulatedCluster) => Promise<void>) =>
   SimulatedCluster.run({ brokers }, scenario)
@@ -108,9 +109,10 @@ t.test('a replica that falls behind makes its broker unready, and the event name
     const resume = stallPartition(cluster, 3, directory)
     await cluster.produce('orders', ['b'])
     await cluster.until(() => !cluster.machine(3).isReady)
-    t.match(cluster.eventsOf(3, 'broker.unready'), [
-      { level: 'warn', message: /1 replica is waiting for disk space \(orders-0\)/ },
-    ])
+    t.match(
+      cluster.eventsOf(3, 'broker.unready'),
+      whole([{ level: 'warn', message: /1 replica is waiting for disk space \(orders-0\)/ }]),
+    )
     t.strictSame(await seenWithin(cluster, 2000, 1, 2), [true])
     resume()
     await untilReady(cluster)
@@ -199,7 +201,7 @@ t.test('a broker whose replica of the metadata log has failed is unready, and st
     void cluster.createTopic('more', 1).catch(() => {})
     await cluster.until(() => !cluster.machine(3).isReady)
     await cluster.until(() => cluster.eventsOf(3, 'broker.failed').length > 0)
-    t.match(cluster.eventsOf(3, 'broker.failed'), [{ message: /the metadata log has failed/ }])
+    t.match(cluster.eventsOf(3, 'broker.failed'), whole([{ message: /the metadata log has failed/ }]))
     t.equal(cluster.machine(3).isReady, false)
   }),
 )

@@ -5,6 +5,7 @@ import { clusterLogName } from '../../../src/broker/partitions/internal-topics.t
 import { segmentPath } from '../../../src/log/files/names.ts'
 import { inspect } from '../../../src/tools/recovery/inspection.ts'
 import { clusterLog, SimulatedCluster } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 import { recover, withStopped } from '../../tools/recovery/offline.ts'
 import { flipBit } from './flip-bit.ts'
 
@@ -59,7 +60,7 @@ t.test('a truncated tail supplies the batch without which the newest log cannot 
     flipBit(cluster, 2, directory, 'd-ddd')
     await cluster.start()
     t.strictSame(await cluster.consume('orders'), all)
-    t.match(cluster.eventsOf(1, 'partition.tail.doubtful'), [{ offset: 1, path: /\.torn$/ }])
+    t.match(cluster.eventsOf(1, 'partition.tail.doubtful'), whole([{ offset: 1, path: /\.torn$/ }]))
 
     await cluster.untilInSync()
     await cluster.pass(3000)
@@ -133,7 +134,7 @@ t.test('an only replica reports a flipped bit as damage, and a repair gives up o
     const directory = await stopBeforeRecoveryPoint(cluster)
     flipBit(cluster, 1, directory, 'c-ccc')
     await cluster.start()
-    t.match(await damageOf(cluster), [{ topic: 'orders' }])
+    t.match(await damageOf(cluster), whole([{ topic: 'orders' }]))
     await cluster.stop()
     cluster.acceptLoss(1, directory)
     await cluster.start()
@@ -208,7 +209,7 @@ t.test(
       cluster.write(1, `${directory}/barrier`, barrier)
       flipBit(cluster, 1, directory, 'b-bbb')
       await cluster.start(1)
-      t.match(await damageOf(cluster), [{ topic: 'orders' }])
+      t.match(await damageOf(cluster), whole([{ topic: 'orders' }]))
       await cluster.stop(1)
       await recover(cluster.clock, [cluster.machine(1)])
       await cluster.start(1)
@@ -288,7 +289,7 @@ t.test('a broker starts without space for the tail of its metadata log', (t) =>
     machine.onDisk = ({ kind, path }) =>
       kind === 'write' && path.includes('damaged/') ? { code: 'ENOSPC' } : undefined
     await cluster.start()
-    t.match(cluster.eventsOf(1, 'partition.tail.doubtful'), [{ message: /No copy is kept/ }])
+    t.match(cluster.eventsOf(1, 'partition.tail.doubtful'), whole([{ message: /No copy is kept/ }]))
   }),
 )
 
@@ -397,6 +398,6 @@ t.test('a recovery from the one survivor of two reports a loss if that replica i
   SimulatedCluster.run({ ...three, brokers: 2 }, async (cluster) => {
     await loseSector(cluster)
     const { partitions } = await recover(cluster.clock, [cluster.machine(1)], { skipOffsets: 1000 })
-    t.match(partitions, [{ topic: 'orders', loss: 'tail', endOffset: 1, nextOffset: 1001 }])
+    t.match(partitions, whole([{ topic: 'orders', loss: 'tail', endOffset: 1, nextOffset: 1001 }]))
   }),
 )

@@ -4,6 +4,7 @@ import t from 'tap'
 import { segmentPath } from '../../../src/log/files/names.ts'
 import { withholdPatches } from '../../sim/damage/withheld-patches.ts'
 import { clusterLog, SimulatedCluster, values } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 import { flipBit } from './flip-bit.ts'
 
 const three = {
@@ -221,7 +222,7 @@ t.test('coordinators that start with different damage in their logs keep the com
     await cluster.start()
     t.match(
       await cluster.withClient((client) => client.admin().groupOffsets({ groupId: 'group-2.', members: [] })),
-      [{ committed: 5 }],
+      whole([{ committed: 5 }]),
     )
     cluster.assertNoAlarm(t)
   }),

@@ -6,6 +6,7 @@ import { segmentPath } from '../../../src/log/files/names.ts'
 import { intactSummaries, segmentFiles } from '../../../src/log/recovery/dump.ts'
 import { verify } from '../../../src/log/recovery/verify.ts'
 import { SimulatedCluster, values } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 import { flipBit } from './flip-bit.ts'
 
 const large = (name: string): string => `<${name}>`.padEnd(150_000, '.')
@@ -46,7 +47,10 @@ for (const [place, recent, zerosTo] of [
       t.strictSame(offsets, [2, 3, 4])
       await cluster.pass(5000)
       const events = cluster.eventsOf(1, 'partition.tail.missing')
-      t.match(events, [{ level: 'warn', offset: 2, endOffset: 5, message: /log recover .* --skip-corrupt/ }])
+      t.match(
+        events,
+        whole([{ level: 'warn', offset: 2, endOffset: 5, message: /log recover .* --skip-corrupt/ }]),
+      )
       t.equal(events.length, 1)
     }),
   )
@@ -59,11 +63,11 @@ t.test('batches in the write-ahead log show that zeros up to the end of a segmen
     const path = `${machine.dataDir}/${directory}`
     machine.disk.damage(segmentPath(path, 0), (bytes) => bytes.fill(0, 512))
     const verified = verify({ disk: machine.mount, path, expandedBytesMax: 1 << 20 })
-    t.match(await verified, { forecasts: [{ condition: 'doubtful' }] })
+    t.match(await verified, whole({ forecasts: [{ condition: 'doubtful' }] }))
     await cluster.start()
     await cluster.produce('orders', values('new', 6))
     await cluster.pass(5000)
-    t.match(cluster.eventsOf(1, 'partition.tail.missing'), [{ offset: 2, endOffset: 4 }])
+    t.match(cluster.eventsOf(1, 'partition.tail.missing'), whole([{ offset: 2, endOffset: 4 }]))
   }),
 )
 
@@ -91,7 +95,7 @@ t.test('retention does not take the repaired start of a log for expired', (t) =>
       const starts = await cluster.withClient((client) =>
         client.admin().listOffsets([{ topic: 'orders', partition: 0, at: 'beginning' }]),
       )
-      t.match(starts, [{ offset: 0 }])
+      t.match(starts, whole([{ offset: 0 }]))
       t.strictSame(await cluster.consume('orders'), ['1 second'])
     },
   ),

@@ -4,6 +4,7 @@
 import t, { type Test } from 'tap'
 import { keptCopiesIn } from '../../../src/broker/storage/kept-copies.ts'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 
 const settings = { 'lograft.disk.free.bytes.min': 0 }
 
@@ -146,7 +147,10 @@ void t.test('a replica catches up although its tail cannot be copied', (t) =>
     machine.onDisk = ({ path }) => (path.includes('.tail/') ? { code: 'EIO' } : undefined)
     await cluster.start(id)
     await cluster.untilInSync()
-    t.match(cluster.eventsOf(id, 'partition.tail.kept'), [{ message: /No copy is kept/, path: undefined }])
+    t.match(
+      cluster.eventsOf(id, 'partition.tail.kept'),
+      whole([{ message: /No copy is kept/, path: undefined }]),
+    )
     assertQuiet(t, cluster)
   }),
 )
@@ -197,7 +201,7 @@ void t.test('the records of a deleted topic leave the write-ahead log after a cr
     await deleteTopic(cluster)
     await cluster.pass(400)
     cluster.machine(1).kill()
-    t.match(holders(cluster, 1, 'secret'), [/^wal\//])
+    t.match(holders(cluster, 1, 'secret'), whole([/^wal\//]))
     await cluster.start()
     await cluster.pass(3000)
     t.strictSame(holders(cluster, 1, 'secret'), [])

@@ -2,6 +2,7 @@
 // @release
 import t, { type Test } from 'tap'
 import { type Files, SimulatedCluster, values } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 
 /** Longer than the interval at which a replica stores its high watermark. */
 const storedMs = 6000
@@ -155,7 +156,7 @@ for (const isRecreated of [false, true]) {
         await cluster.untilInSync()
         await cluster.reassign(name, [3])
         t.strictSame(await cluster.consume(name), ['0 since'])
-        t.match(keeping(cluster, 3, 'lost-1'), [/ 0 1$/])
+        t.match(keeping(cluster, 3, 'lost-1'), whole([/ 0 1$/]))
       }),
   )
 }
@@ -210,7 +211,7 @@ for (const years of [-60, 45, 500]) {
       await cluster.produce('orders', ['since'])
       await cluster.start(3)
       await assertRebuilt(t, cluster, ['0 early', '1 since'])
-      t.match(keeping(cluster, 3, 'lost-1'), [/ 1 2$/])
+      t.match(keeping(cluster, 3, 'lost-1'), whole([/ 1 2$/]))
     }),
   )
 }
@@ -265,8 +266,11 @@ void t.test(
       await cluster.pass(2000)
       cluster.net.healAll()
       await cluster.until(() => cluster.eventsOf(4, 'folder.orphan').length > 0 && cluster.machine(4).isReady)
-      t.match(cluster.eventsOf(4, 'partition.diverged'), [{ message: /have lost the topic 'forgotten'/ }])
-      t.match(keeping(cluster, 4, 'lost-1'), [/^folder.orphan/])
+      t.match(
+        cluster.eventsOf(4, 'partition.diverged'),
+        whole([{ message: /have lost the topic 'forgotten'/ }]),
+      )
+      t.match(keeping(cluster, 4, 'lost-1'), whole([/^folder.orphan/]))
     }),
 )
 
@@ -307,9 +311,10 @@ void t.test('a proven loss outlasts retention and the deletion of its topic', (t
     await cluster.reassign('orders', [1, 2])
     await cluster.start(3)
     await cluster.pass(3000)
-    t.match(cluster.eventsOf(3, 'partition.leftover.kept'), [
-      { level: 'warn', message: /lograft log recover/ },
-    ])
+    t.match(
+      cluster.eventsOf(3, 'partition.leftover.kept'),
+      whole([{ level: 'warn', message: /lograft log recover/ }]),
+    )
     await cluster.withClient((client) => client.admin().deleteTopics(['orders']))
     await cluster.pass(3000)
     t.strictSame(keeping(cluster, 3, 'lost-1'), ['partition.leftover.kept 1 2'])
@@ -329,8 +334,8 @@ for (const isRunning of [false, true]) {
       await cluster.start(1, 2, 3)
       if (!isRunning) await cluster.start(4)
       await cluster.until(() => cluster.eventsOf(4, 'folder.orphan').length > 0 && cluster.machine(4).isReady)
-      t.match(cluster.eventsOf(4, 'partition.diverged'), [{ partition: metadataLog }])
-      t.match(keeping(cluster, 4, 'lost-1'), [/^folder.orphan/])
+      t.match(cluster.eventsOf(4, 'partition.diverged'), whole([{ partition: metadataLog }]))
+      t.match(keeping(cluster, 4, 'lost-1'), whole([/^folder.orphan/]))
       await cluster.createTopic('since', 4)
       await cluster.untilInSync()
       t.strictSame(await topicsOf(cluster, 4), ['orders', 'since'])
@@ -379,7 +384,7 @@ void t.test(
       await restore(cluster, older, 1)
       await cluster.start(1, 2)
       await cluster.pass(16_000)
-      t.match(keeping(cluster, 2, 'early'), [/^partition.leftover.kept/])
+      t.match(keeping(cluster, 2, 'early'), whole([/^partition.leftover.kept/]))
       await cluster.start(3)
       await cluster.until(async () => (await cluster.leaderNamedBy(1, 'orders')) === 3)
       t.strictSame(await cluster.consume('orders'), ['0 early'])
@@ -491,7 +496,10 @@ void t.test('a coordinator forgets the commits of a lost history', (t) =>
     await cluster.start(3)
     await cluster.untilInSync()
     await cluster.reassign('__consumer_offsets', [3])
-    t.match(await cluster.withClient((client) => client.admin().committedOffsets('billing')), [{ offset: 0 }])
+    t.match(
+      await cluster.withClient((client) => client.admin().committedOffsets('billing')),
+      whole([{ offset: 0 }]),
+    )
     t.ok(
       cluster
         .eventsOf(3, 'partition.diverged')
@@ -560,7 +568,7 @@ void t.test('the only copy is kept when its volume is mounted after the partitio
     mount()
     await cluster.start(2)
     await cluster.pass(3000)
-    t.match(keeping(cluster, 2, 'early'), [/^partition.leftover.kept/])
+    t.match(keeping(cluster, 2, 'early'), whole([/^partition.leftover.kept/]))
   }),
 )
 
@@ -583,7 +591,7 @@ void t.test('a released replica outlasts the accepted loss of its successor', (t
     await cluster.start(3)
     await cluster.pass(3000)
     t.strictSame(await cluster.consume('orders'), [])
-    t.match(keeping(cluster, 2, 'early'), [/^partition.leftover.kept/])
+    t.match(keeping(cluster, 2, 'early'), whole([/^partition.leftover.kept/]))
   }),
 )
 
@@ -598,7 +606,7 @@ void t.test('an intact replica is kept when a restored majority has moved the pa
     await cluster.reassign('orders', [1, 2])
     await cluster.start(3)
     await cluster.pass(3000)
-    t.match(keeping(cluster, 3, 'lost-1'), [/^partition.leftover.kept/])
+    t.match(keeping(cluster, 3, 'lost-1'), whole([/^partition.leftover.kept/]))
   }),
 )
 
@@ -661,10 +669,11 @@ void t.test('the orphan of a move that the metadata has lost is reported with it
     await restore(cluster, older, 2, 3)
     await cluster.start()
     await cluster.until(() => cluster.eventsOf(2, 'folder.orphan').length > 0)
-    t.match(cluster.eventsOf(2, 'folder.orphan'), [
-      { partition: 'orders-0', message: /acknowledged records.*lograft log recover/ },
-    ])
-    t.match(keeping(cluster, 2, 'late'), [/^folder.orphan/])
+    t.match(
+      cluster.eventsOf(2, 'folder.orphan'),
+      whole([{ partition: 'orders-0', message: /acknowledged records.*lograft log recover/ }]),
+    )
+    t.match(keeping(cluster, 2, 'late'), whole([/^folder.orphan/]))
   }),
 )
 

@@ -1,6 +1,7 @@
 import t from 'tap'
 import { LoadHistory } from '../../../src/broker/reports/load-history.ts'
 import type { LoadReport } from '../../../src/broker/status.ts'
+import { whole } from '../../support/whole.ts'
 
 const idle = {
   startedMs: 0,
@@ -57,7 +58,7 @@ t.test('the history is bounded, and marks the point after a stall', async (t) =>
   const readAt = newHistory()
   for (let seconds = 0; seconds < 2000; seconds += 0.5) readAt(seconds, load(1, seconds))
   t.equal(readAt(2000, load(1, 2000)).length, 901)
-  t.hasStrict(readAt(2600, load(1, 9000)).slice(-2), [{ isAfterGap: false }, { isAfterGap: true }])
+  t.hasStrict(readAt(2600, load(1, 9000)).slice(-2), whole([{ isAfterGap: false }, { isAfterGap: true }]))
 })
 
 t.test('the few syncs of a slow disk do not vanish among those of a fast one', async (t) => {

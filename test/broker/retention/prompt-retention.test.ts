@@ -7,6 +7,7 @@ import { topicSettings } from '../../../src/config/topic-settings.ts'
 import { lastAppendAfterCrash } from '../../../src/log/segment/roll.ts'
 import { TieredCluster } from '../../remote/upload/fixture.ts'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 
 const orders = { topic: 'orders', partition: 0 }
 const tenSeconds = { 'retention.ms': '10s' }
@@ -106,9 +107,10 @@ t.test('an open transaction holds records back until it ends, and no longer', (t
         const transaction = client.producer({ transactionalId: 'slow' }).transaction()
         await transaction.send({ ...orders, value: 'open' })
         await cluster.pass(20_000)
-        t.match(await client.admin().describeRetention([orders]), [
-          { logStart: 0, outlook: { heldBy: 'open transaction' } },
-        ])
+        t.match(
+          await client.admin().describeRetention([orders]),
+          whole([{ logStart: 0, outlook: { heldBy: 'open transaction' } }]),
+        )
         await transaction.commit()
       })
       await cluster.pass(1000)

@@ -8,6 +8,7 @@ import { errorsOf, grant } from '../../handlers/security/secured.ts'
 import { standardAuthorizer } from '../../machines/security/acls.ts'
 import { NodeClient } from '../../support/node.ts'
 import { RealTimeCluster } from '../../support/real-time-cluster.ts'
+import { whole } from '../../support/whole.ts'
 import { connect, connectTo } from './connect.ts'
 
 const settings = { 'authorizer.class.name': standardAuthorizer, 'allow.everyone.if.no.acl.found': true }
@@ -27,7 +28,7 @@ t.test(
       await grant(client, { ...denial, resourceName })
       t.strictSame(await describe(client, resourceName), denied)
       const { filterResults } = await client.ask(DeleteAcls, { filters: [encodeAclFilter({ resourceName })] })
-      t.match(filterResults[0]?.matchingAcls, [{ resourceName }])
+      t.match(filterResults[0]?.matchingAcls, whole([{ resourceName }]))
       t.strictSame(await describe(client, resourceName), ['UNKNOWN_TOPIC_OR_PARTITION'])
     }
   },

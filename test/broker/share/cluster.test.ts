@@ -10,6 +10,7 @@ import { DescribeShareGroupOffsets } from '../../../src/protocol/apis/describe-s
 import { FindCoordinator } from '../../../src/protocol/apis/find-coordinator.ts'
 import { type Asker, Member } from '../../handlers/share/member.ts'
 import { RealTimeCluster } from '../../support/real-time-cluster.ts'
+import { whole } from '../../support/whole.ts'
 
 const groupId = 'workers'
 const settings = {
@@ -75,10 +76,13 @@ t.test('a new leader continues from the stored state, and the old one names it',
   const b = queue.member(3, 'b')
   t.equal(await b.fetch(patient), '1-1#2 2-2#1')
   t.equal(await a.fetch({ acknowledge: 'accept 2' }), 'NOT_LEADER_OR_FOLLOWER NOT_LEADER_OR_FOLLOWER')
-  t.match(a.response, {
-    responses: [{ partitions: [{ currentLeader: { leaderId: 3 } }] }],
-    nodeEndpoints: [{ nodeId: 3 }],
-  })
+  t.match(
+    a.response,
+    whole({
+      responses: [{ partitions: [{ currentLeader: { leaderId: 3 } }] }],
+      nodeEndpoints: [{ nodeId: 3 }],
+    }),
+  )
   t.equal(await queue.lag(), 2)
 
   await queue.brokers.stop(1)

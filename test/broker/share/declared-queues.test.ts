@@ -5,6 +5,7 @@ import t from 'tap'
 import { type Client, type KafkaError, PostponeRecord, RejectRecord } from '../../../client/client.ts'
 import type { SettingValues } from '../../support/settings.ts'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 
 const job = { topic: 'jobs', value: 'x'.repeat(1000) }
 const topic = { type: 'topic', name: 'jobs' } as const
@@ -90,7 +91,7 @@ t.test('a queue delivers earlier jobs, skips aborted ones, and keeps failed ones
       { topic: 'jobs', value: 'bad' },
       { topic: 'jobs', value: 'next year', delayMs: 365 * 86_400_000 },
     ])
-    t.match((await admin.jobCounts('jobs')).topics, [{ ready: 2, delayed: 1 }])
+    t.match((await admin.jobCounts('jobs')).topics, whole([{ ready: 2, delayed: 1 }]))
     await scene.finish(2)
     await cluster.until(async () => (await cluster.consume('dlq.jobs')).length > 0)
     t.strictSame(await cluster.consume('dlq.jobs'), ['0 bad'])
@@ -213,7 +214,7 @@ t.test('jobs that other groups lose are reported once, while no worker runs', (t
     await admin.resetOffsets('stopped', { type: 'share', topics: ['jobs'], to: 'beginning' })
     await producer.sendAll(Array(10).fill(job))
     await cluster.until(() => scene.deleted === 10)
-    t.match(scene.events('share.records.deleted'), [/share group 'stopped' had not finished/])
+    t.match(scene.events('share.records.deleted'), whole([/share group 'stopped' had not finished/]))
     await producer.sendAll(Array(5).fill(job))
     await admin.deleteRecords([{ ...partition, before: 12 }])
     await cluster.until(() => scene.deleted === 15)

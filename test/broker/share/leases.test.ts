@@ -7,6 +7,7 @@ import { Acquisition } from '../../../src/broker/share/acquisition.ts'
 import { SharePartition, spareCrashes } from '../../../src/broker/share/share-partition.ts'
 import { emptyQueueState } from '../../../src/machines/share-state/state.ts'
 import { outcomeKinds } from '../../../src/protocol/leases.ts'
+import { whole } from '../../support/whole.ts'
 
 const policy = {
   deliveryCountLimit: 2,
@@ -96,7 +97,7 @@ t.test('crashes use no attempts, and survive a wait and a new leader', async (t)
   share.wake(5, 9)
   t.equal(lease(share, 'a'), '0-2#5')
   report(share, 'release', {})
-  t.match(share.archiving, [{ firstOffset: 0, lastOffset: 2, isRejected: false }])
+  t.match(share.archiving, whole([{ firstOffset: 0, lastOffset: 2, isRejected: false }]))
 })
 
 t.test('a crash is not blamed on a record that ran alone only at an earlier one', async (t) => {
@@ -117,7 +118,7 @@ t.test('a record that no member lives to isolate fails in the end', async (t) =>
   let crashes = 0
   for (; lease(share, 'a') !== ''; crashes++) share.expire(100, policy)
   t.equal(crashes, 5 + spareCrashes)
-  t.match(share.archiving, [{ reason: { message: /have crashed/ } }])
+  t.match(share.archiving, whole([{ reason: { message: /have crashed/ } }]))
 })
 
 t.test('a postponement beyond the retention is a failure', async (t) => {
@@ -132,7 +133,7 @@ t.test('a new leader gets the reason of a dead letter, without its stack', async
   const reason = { message: 'no', className: 'Error', code: null, stack: 'Error: no' }
   lease(share, 'a')
   report(share, 'reject', { reason })
-  t.match(nextLeader(share, 0).archiving, [{ reason: { ...reason, stack: null } }])
+  t.match(nextLeader(share, 0).archiving, whole([{ reason: { ...reason, stack: null } }]))
 })
 
 t.test('an outcome must fit its type, and its texts are truncated', async (t) => {

@@ -4,6 +4,7 @@ import t from 'tap'
 import type { Client, KafkaError, ShareConsumerOptions } from '../../../client/client.ts'
 import { standardAuthorizer } from '../../machines/security/acls.ts'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 
 function run(
   brokers: number,
@@ -79,7 +80,10 @@ t.test('a topic that appears while no worker runs is delivered whole, also after
     await cluster.produce('jobs', ['a', 'b'])
     await cluster.stop()
     await cluster.start()
-    t.match((await client.admin().jobCounts('workers')).topics, [{ topic: 'jobs', ready: 2, incomplete: [] }])
+    t.match(
+      (await client.admin().jobCounts('workers')).topics,
+      whole([{ topic: 'jobs', ready: 2, incomplete: [] }]),
+    )
     t.strictSame(await drain(cluster, client), ['a', 'b'])
   }),
 )

@@ -17,6 +17,7 @@ import {
   withCarts,
 } from '../../client/snapshots/carts.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 
 const timeoutMs = 3_600_000
 const checkIntervalMs = 7
@@ -109,7 +110,7 @@ t.test('an abandoned upload is removed from after the snapshots, which stay as t
     code: 'DUPLICATE_RESOURCE',
   })
   await client.snapshots.save({ ...carts, offset: 10, content: 'ten' })
-  t.match(await client.snapshots.list('carts'), [{ offset: 9 }, { offset: 10 }])
+  t.match(await client.snapshots.list('carts'), whole([{ offset: 9 }, { offset: 10 }]))
 })
 
 t.test('an upload that takes longer than the timeout is kept while it makes progress', async (t) => {

@@ -3,6 +3,7 @@
 import t from 'tap'
 import { recoveryGapOffsets } from '../../../src/protocol/snapshot-format.ts'
 import { SimulatedCluster, values } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 
 const options = { brokers: 3, settings: { 'log.retention.check.interval.ms': 20_000 } }
 
@@ -53,7 +54,7 @@ t.test('snapshots that are offline do not stop producers, and the loss is report
     t.equal(await cluster.produce('carts', ['early']), 2)
     await cluster.start(2)
     await cluster.pass(22_000)
-    t.match(cluster.eventsOf(1, 'snapshot.offsets.skipped'), [{ message: /ended at offset 3/ }])
+    t.match(cluster.eventsOf(1, 'snapshot.offsets.skipped'), whole([{ message: /ended at offset 3/ }]))
     t.equal(await cluster.produce('carts', ['new']), 11 + recoveryGapOffsets)
   }),
 )

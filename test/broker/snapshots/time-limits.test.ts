@@ -5,6 +5,7 @@ import { forecastOf } from '../../../client/internal.ts'
 import { startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { type Stage, simulated } from '../../client/simulated.ts'
 import { append, carts, load, logStart, snapshot } from '../../client/snapshots/carts.ts'
+import { whole } from '../../support/whole.ts'
 
 const undo = 'lograft.snapshot.undo.ms'
 const resource = { type: 'topic', name: 'carts' } as const
@@ -100,13 +101,16 @@ test(
       { name: 'prices', configs: { 'cleanup.policy': 'compact', 'retention.bytes': 1000 } },
       { name: 'clicks', configs: { 'retention.ms': '1d', [undo]: '1s' } },
     ])
-    t.match(logged, [
-      /^topic carts: retention.ms=1000 has no effect with cleanup.policy=snapshot\. .*=snapshot,delete/,
-      /undo.ms=172800000 keeps no record beyond retention.ms=86400000/,
-      /the delete in cleanup.policy=snapshot,delete has no effect until/,
-      /^topic prices: retention.bytes=1000 has no effect with cleanup.policy=compact/,
-      /^topic clicks: lograft.snapshot.undo.ms=1000 has no effect without/,
-    ])
+    t.match(
+      logged,
+      whole([
+        /^topic carts: retention.ms=1000 has no effect with cleanup.policy=snapshot\. .*=snapshot,delete/,
+        /undo.ms=172800000 keeps no record beyond retention.ms=86400000/,
+        /the delete in cleanup.policy=snapshot,delete has no effect until/,
+        /^topic prices: retention.bytes=1000 has no effect with cleanup.policy=compact/,
+        /^topic clicks: lograft.snapshot.undo.ms=1000 has no effect without/,
+      ]),
+    )
   },
 )
 

@@ -2,6 +2,7 @@
 /** How an operator continues after a loss that no other replica can make up for. */
 import t from 'tap'
 import { clusterLog, SimulatedCluster, values } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 
 const one = { brokers: 1, settings: { 'log.segment.bytes': 1024 } }
 const three = { ...one, brokers: 3 }
@@ -29,9 +30,10 @@ t.test('the only replica keeps the records around a missing segment, and can be 
     await cluster.remove(2, segments[1] ?? '')
     cluster.acceptLoss(2, directory)
     await cluster.start()
-    t.match(cluster.eventsOf(2, 'partition.loss.accepted'), [
-      { message: /next offset is 9.* 3 to 5 are lost/ },
-    ])
+    t.match(
+      cluster.eventsOf(2, 'partition.loss.accepted'),
+      whole([{ message: /next offset is 9.* 3 to 5 are lost/ }]),
+    )
     t.equal(await cluster.produce('orders', ['b']), 9)
     await cluster.reassign('orders', [1, 3])
     t.strictSame(await cluster.consume('orders'), [...records.slice(0, 3), ...records.slice(6), '9 b'])
@@ -76,7 +78,7 @@ t.test('the file changes nothing in an intact replica, and is removed', (t) =>
     await cluster.start()
     t.equal(await cluster.produce('orders', ['b']), 9)
     t.notOk([...cluster.files(1).keys()].some((path) => path.startsWith('accept-loss')))
-    t.match(cluster.eventsOf(1, 'partition.loss.none'), [{ message: /nothing was discarded/ }])
+    t.match(cluster.eventsOf(1, 'partition.loss.none'), whole([{ message: /nothing was discarded/ }]))
   }),
 )
 

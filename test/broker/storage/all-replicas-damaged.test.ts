@@ -2,6 +2,7 @@
 /** A partition without an intact replica never continues as an empty one, unless the operator says so. */
 import t from 'tap'
 import { SimulatedCluster, values } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 
 const three = { brokers: 3, settings: { 'log.segment.bytes': 1024 } }
 
@@ -46,9 +47,10 @@ for (const replicas of [
       for (const id of [1, 2]) cluster.acceptLoss(id, directory)
       await cluster.start()
       t.equal(await leaderOfOrders(cluster), -1)
-      t.match(cluster.eventsOf(1, 'partition.loss.accepted'), [
-        { message: /starts empty.* kept in \S+damaged\// },
-      ])
+      t.match(
+        cluster.eventsOf(1, 'partition.loss.accepted'),
+        whole([{ message: /starts empty.* kept in \S+damaged\// }]),
+      )
       await cluster.stop()
       await cluster.start()
       t.equal(await leaderOfOrders(cluster), -1, 'nor after a restart')
@@ -134,9 +136,12 @@ t.test('one of several replicas refuses an offset in the file, and changes nothi
     for (const id of [1, 2]) cluster.acceptLoss(id, directory, '100')
     await cluster.start()
     t.equal(await leaderOfOrders(cluster), -1)
-    t.match(cluster.eventsOf(1, 'partition.offline'), [{ message: /accept-loss-\S+ holds an offset/ }])
+    t.match(cluster.eventsOf(1, 'partition.offline'), whole([{ message: /accept-loss-\S+ holds an offset/ }]))
     t.strictSame(segmentsIn(cluster, 1, ''), segments)
-    t.match(cluster.eventsOf(3, 'partition.quarantined'), [{ message: /the empty file \S+accept-loss-/ }])
+    t.match(
+      cluster.eventsOf(3, 'partition.quarantined'),
+      whole([{ message: /the empty file \S+accept-loss-/ }]),
+    )
   }),
 )
 
@@ -145,6 +150,6 @@ t.test('the only replica refuses "discard"', (t) =>
     const { directory } = await damageAll(cluster, [1])
     cluster.acceptLoss(1, directory, 'discard')
     await cluster.start()
-    t.match(cluster.eventsOf(1, 'partition.offline'), [{ message: /accept-loss-\S+ holds "discard"/ }])
+    t.match(cluster.eventsOf(1, 'partition.offline'), whole([{ message: /accept-loss-\S+ holds "discard"/ }]))
   }),
 )

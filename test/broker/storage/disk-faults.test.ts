@@ -9,6 +9,7 @@ import { diskFault } from '../../../src/base/errors.ts'
 import { DeleteRecords } from '../../../src/protocol/apis/delete-records.ts'
 import { Fetch } from '../../../src/protocol/apis/fetch.ts'
 import { dataDir, Node } from '../../support/node.ts'
+import { whole } from '../../support/whole.ts'
 
 const clusterLog = '00000000-0000-0000-0000-000000000001-0'
 
@@ -52,7 +53,7 @@ t.test('a damaged partition is offline and reported once, and the others are ser
   }
   t.match(
     node.events.filter(({ level }) => level === 'error'),
-    [{ event: 'partition.offline', message: /^orders-1 is offline until .*restarted: open log/ }],
+    whole([{ event: 'partition.offline', message: /^orders-1 is offline until .*restarted: open log/ }]),
   )
   t.equal(node.eventNames('error').length, 1)
 
@@ -106,7 +107,7 @@ t.test(
     t.equal(await node.commit('billing', 'orders', 2), 'NONE')
     t.match(await node.createTopic('third'), /-/)
     const reports = node.events.filter(({ event }) => event === 'partition.offline')
-    t.match(reports, [{ level: 'error', partition: 'orders-0', message: /restarted: .*EIO/ }])
+    t.match(reports, whole([{ level: 'error', partition: 'orders-0', message: /restarted: .*EIO/ }]))
     t.match(await node.inTime(node.broker.failed), /^orders-0 has failed: .*EIO/)
     await node.stop()
     t.equal(
@@ -253,7 +254,7 @@ t.test('a fault of the metadata log stops the broker', async (t) => {
   node.onDisk = null
   t.match(await node.inTime(node.broker.failed), /^the metadata log has failed: .*EIO/)
   await node.clock.advance(100)
-  t.match(node.eventNames('error').slice(-1), ['broker.failed'])
+  t.match(node.eventNames('error').slice(-1), whole(['broker.failed']))
   await t.rejects(node.connect(), 'it serves no stale metadata')
   await node.restart()
   t.strictSame(await node.consume('orders'), ['x'])

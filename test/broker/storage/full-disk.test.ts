@@ -4,6 +4,7 @@ import t, { type Test } from 'tap'
 import { clusterLogName } from '../../../src/broker/partitions/internal-topics.ts'
 import { withTimeout } from '../../../src/io/waiting.ts'
 import { dataDir, Node } from '../../support/node.ts'
+import { whole } from '../../support/whole.ts'
 
 const capacityBytes = 8_000_000
 const reservedBytes = capacityBytes / 16
@@ -137,7 +138,7 @@ t.test('the minimum in force is logged only if a configured minimum is capped', 
     (await Node.start(t, { capacityBytes, settings })).events.filter(
       ({ event }) => event === 'disk.minimum.capped',
     )
-  t.match(await reports({ 'lograft.disk.free.bytes.min': 2_000_000 }), [{ message: /uses 500000,/ }])
+  t.match(await reports({ 'lograft.disk.free.bytes.min': 2_000_000 }), whole([{ message: /uses 500000,/ }]))
   t.strictSame(await reports({ 'lograft.disk.free.bytes.min': 500_000 }), [])
   t.strictSame(await reports({}), [])
 })

@@ -3,6 +3,7 @@
 // @release
 import t from 'tap'
 import { SimulatedCluster, values, without } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 
 const one = { brokers: 1, settings: { 'log.segment.bytes': 1024 } }
 const three = { ...one, brokers: 3 }
@@ -103,7 +104,7 @@ t.test('the directory is missed from the first acknowledgement on, also after a 
       cluster.machine(1).losePower()
       await cluster.remove(1, directory)
       await cluster.start()
-      t.match(cluster.eventsOf(1, 'partition.offline'), [{ message: `${directory} is missing` }])
+      t.match(cluster.eventsOf(1, 'partition.offline'), whole([{ message: `${directory} is missing` }]))
     })
   }
 })
@@ -119,7 +120,7 @@ t.test('the last segment is missed after a power loss, which sets the barrier ba
       const last = paths.findLast((path) => path.startsWith(directory) && path.endsWith('.log')) ?? ''
       await cluster.remove(1, last)
       await cluster.start()
-      t.match(cluster.eventsOf(1, 'partition.offline'), [{ message: `${last} is missing` }])
+      t.match(cluster.eventsOf(1, 'partition.offline'), whole([{ message: `${last} is missing` }]))
     })
   }
 })

@@ -1,5 +1,6 @@
 import t from 'tap'
 import { SimulatedCluster, values, without } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 
 t.test('a directory that is missing after a power loss has all records when it is put back', (t) =>
   SimulatedCluster.run({ brokers: 1 }, async (cluster) => {
@@ -13,7 +14,7 @@ t.test('a directory that is missing after a power loss has all records when it i
     await cluster.setFiles(1, without(cluster.files(1), [directory]))
 
     await cluster.start()
-    t.match(cluster.eventsOf(1, 'partition.offline'), [{ message: /is missing/ }])
+    t.match(cluster.eventsOf(1, 'partition.offline'), whole([{ message: /is missing/ }]))
     await cluster.stop()
 
     await cluster.setFiles(1, new Map([...cluster.files(1), ...synced]))

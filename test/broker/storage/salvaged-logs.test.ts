@@ -4,6 +4,7 @@
 import t from 'tap'
 import { batchPositions } from '../../../src/records/scan.ts'
 import { clusterLog, SimulatedCluster, values } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 
 const one = { brokers: 1, settings: { 'log.segment.bytes': 1024 } }
 
@@ -58,7 +59,7 @@ for (const [ending, hasSnapshots, outcome] of [
       if (!hasSnapshots) await removeDerived()
       cluster.acceptLoss(1, directory)
       await cluster.start()
-      t.match(cluster.eventsOf(1, 'partition.loss.accepted'), [{ message: outcome }])
+      t.match(cluster.eventsOf(1, 'partition.loss.accepted'), whole([{ message: outcome }]))
       const expected = records.filter((record) => hasSnapshots || record !== '0 first')
       t.strictSame(await cluster.consume('orders'), expected)
       await cluster.stop()
@@ -104,7 +105,10 @@ t.test('transactions that span a gap stay whole, and without snapshots a narrow 
     const inDirectory = () => [...cluster.files(1)].filter(([path]) => path.startsWith(directory))
     const before = inDirectory()
     await cluster.start()
-    t.match(cluster.eventsOf(1, 'partition.offline'), [{ message: /2 transactions .* remove \S+0\.log/ }])
+    t.match(
+      cluster.eventsOf(1, 'partition.offline'),
+      whole([{ message: /2 transactions .* remove \S+0\.log/ }]),
+    )
     t.strictSame(inDirectory(), before)
   }),
 )
@@ -123,9 +127,10 @@ for (const [part, offset, byte] of [
       await corrupt(cluster, directory, offset, byte)
       cluster.acceptLoss(1, directory)
       await cluster.start()
-      t.match(cluster.eventsOf(1, 'partition.loss.accepted'), [
-        { message: `offsets ${offset} to ${offset} are lost` },
-      ])
+      t.match(
+        cluster.eventsOf(1, 'partition.loss.accepted'),
+        whole([{ message: `offsets ${offset} to ${offset} are lost` }]),
+      )
       t.strictSame(await cluster.consume('orders'), records.toSpliced(offset, 1))
     }),
   )
@@ -211,9 +216,10 @@ t.test('a lost directory is reported as a loss of unknown size, and a snapshot t
     await cluster.remove(1, plain, state)
     for (const directory of [plain, state]) cluster.acceptLoss(1, directory)
     await cluster.start()
-    t.match(cluster.eventsOf(1, 'partition.loss.accepted'), [
-      { message: /any records from offset 0 on are lost/ },
-    ])
+    t.match(
+      cluster.eventsOf(1, 'partition.loss.accepted'),
+      whole([{ message: /any records from offset 0 on are lost/ }]),
+    )
     const [offline] = cluster.eventsOf(1, 'partition.offline')
     t.match(offline?.message, /^state-0 .*lograft snapshot list/)
     t.notMatch(offline?.message, /bytes:|create the empty file/)

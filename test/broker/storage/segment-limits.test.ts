@@ -6,6 +6,7 @@ import { DeleteRecords } from '../../../src/protocol/apis/delete-records.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
 import { BatchBuilder } from '../../../src/records/records.ts'
 import { Node } from '../../support/node.ts'
+import { whole } from '../../support/whole.ts'
 
 const capacityBytes = 8_000_000
 const valueBytes = 40_000
@@ -87,7 +88,10 @@ t.test('compaction names the bytes that an oversized segment needs', async (t) =
   const node = await Node.start(t, { capacityBytes })
   await startWithLargeSegment(node, { 'cleanup.policy': 'compact' })
   await passSeconds(node)
-  t.match(messagesOf(node, 'log.compaction.failed'), [/needs 24\d{5} bytes, but only \d+ bytes of disk/])
+  t.match(
+    messagesOf(node, 'log.compaction.failed'),
+    whole([/needs 24\d{5} bytes, but only \d+ bytes of disk/]),
+  )
 })
 
 t.test('deleted records in an oversized segment are reported once, with the bytes it needs', async (t) => {

@@ -9,6 +9,7 @@ import { WriteTxnMarkers } from '../../../src/protocol/apis/write-txn-markers.ts
 import { peerCalls } from '../../../src/protocol/peer/call-kinds.ts'
 import { Node } from '../../support/node.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { clientFor, clusterFor } from '../../testkit/embedded/fixture.ts'
 import { ClusterClient } from './cluster-client.ts'
 import { TransactionalProducer } from './producer.ts'
@@ -129,5 +130,5 @@ t.test('a marker that the network delays does not end the next transaction of th
   for (const partition of partitions) t.ok(await client.hasOpenTransaction(topic, partition))
   await producer.end(false)
   await until('the transaction has ended', async () => (await client.phase()) === 'CompleteAbort')
-  t.match(await admin.committedOffsets('g'), [{ offset: 10 }])
+  t.match(await admin.committedOffsets('g'), whole([{ offset: 10 }]))
 })

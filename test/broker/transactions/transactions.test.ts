@@ -6,6 +6,7 @@ import { DescribeProducers } from '../../../src/protocol/apis/describe-producers
 import { DescribeTransactions } from '../../../src/protocol/apis/describe-transactions.ts'
 import { ListTransactions } from '../../../src/protocol/apis/list-transactions.ts'
 import { Node } from '../../support/node.ts'
+import { whole } from '../../support/whole.ts'
 import { TransactionalProducer } from './producer.ts'
 
 const topic = 'events'
@@ -41,18 +42,21 @@ for (const version of [0, 2] as const) {
       t.equal(await producer.produce(topic, ['c']), 'NONE')
       t.equal(await producer.produce(topic, ['d'], { partition: 2 }), 'NONE')
       t.same(await openTransactions(node), [before])
-      t.match(await stateOf(node), {
-        errorCode: 0,
-        transactionState: 'Ongoing',
-        topics: [{ topic, partitions: [0, 2] }],
-      })
+      t.match(
+        await stateOf(node),
+        whole({
+          errorCode: 0,
+          transactionState: 'Ongoing',
+          topics: [{ topic, partitions: [0, 2] }],
+        }),
+      )
       t.equal(await producer.end(isCommit), 'NONE')
       await node.inTime(untilComplete(node))
       t.same(await openTransactions(node), [-1])
       t.same(await openTransactions(node, 2), [-1])
       t.same(await node.offsets(topic), [0, before + 4], 'three records and the marker')
       const transactionState = isCommit ? 'CompleteCommit' : 'CompleteAbort'
-      t.match(await stateOf(node), { transactionState, topics: [] })
+      t.match(await stateOf(node), whole({ transactionState, topics: [] }))
     }
   })
 }
@@ -137,10 +141,13 @@ t.test('transactional ids are listed by state, producer and duration', async (t)
   t.same(await list({ transactionalIdPattern: 't.*|other' }), ['tx'])
   t.same(await list({ transactionalIdPattern: '' }), ['idle', 'tx'])
   const request = { stateFilters: [], producerIdFilters: [], transactionalIdPattern: '(' }
-  t.match(await node.ask(ListTransactions, request), {
-    errorCode: errorCode('INVALID_REGULAR_EXPRESSION'),
-    transactionStates: [],
-  })
+  t.match(
+    await node.ask(ListTransactions, request),
+    whole({
+      errorCode: errorCode('INVALID_REGULAR_EXPRESSION'),
+      transactionStates: [],
+    }),
+  )
   t.match(await stateOf(node, 'other'), { errorCode: 105, transactionalId: 'other' })
 })
 
@@ -209,15 +216,19 @@ t.test('an operator learns of a transaction that cannot be completed', async (t)
   const reports = () => node.events.filter(({ event }) => event === 'transaction.incomplete')
   t.same(reports(), [])
   await node.clock.advance(5_000)
-  t.match(reports(), [
-    { level: 'warn', message: /'tx' has ended, but events-1 cannot/, partition: 'events-1' },
-  ])
+  t.match(
+    reports(),
+    whole([{ level: 'warn', message: /'tx' has ended, but events-1 cannot/, partition: 'events-1' }]),
+  )
   await node.clock.advance(60_000)
   t.equal(reports().length, 1)
-  t.match(await stateOf(node), {
-    transactionState: 'PrepareCommit',
-    topics: [{ topic, partitions: [1] }],
-  })
+  t.match(
+    await stateOf(node),
+    whole({
+      transactionState: 'PrepareCommit',
+      topics: [{ topic, partitions: [1] }],
+    }),
+  )
 })
 
 t.test('a request that is delayed into the next transaction does not touch it', async (t) => {

@@ -13,6 +13,7 @@ import { Metadata } from '../../../src/protocol/apis/metadata.ts'
 import { ShareGroupDescribe } from '../../../src/protocol/apis/share-group-describe.ts'
 import { UnregisterBroker } from '../../../src/protocol/apis/unregister-broker.ts'
 import { zeroUuid } from '../../../src/protocol/notation.ts'
+import { whole } from '../../support/whole.ts'
 import { loopTransport } from '../loop-transport.ts'
 import { hangUp, ScriptedBroker } from '../scripted-broker.ts'
 
@@ -67,7 +68,7 @@ t.test('a topic whose creation or deletion was carried out, but not answered', a
     results: resources.map((resource) => ({ ...resource, ...errorOf('NONE'), configs: [] })),
   }))
   const orders = { name: 'orders', partitions: 3, replicationFactor: 1 }
-  t.match(await admin.createTopics([orders]), [orders])
+  t.match(await admin.createTopics([orders]), whole([orders]))
   await t.rejects(admin.createTopics([orders]), { code: 'TOPIC_ALREADY_EXISTS' })
   let calls = 0
   second.on(DeleteTopics, ({ topics }) =>
@@ -143,19 +144,22 @@ t.test('a group that uses the protocol of KIP-848', async (t) => {
       members: groupId === 'new' ? [member] : [],
     })),
   }))
-  t.match(await admin.describeGroup('new'), {
-    state: 'Stable',
-    protocol: 'uniform',
-    members: [
-      {
-        memberId: 'm',
-        assignment: [
-          { topic: 'orders', partition: 0 },
-          { topic: 'orders', partition: 2 },
-        ],
-      },
-    ],
-  })
+  t.match(
+    await admin.describeGroup('new'),
+    whole({
+      state: 'Stable',
+      protocol: 'uniform',
+      members: [
+        {
+          memberId: 'm',
+          assignment: [
+            { topic: 'orders', partition: 0 },
+            { topic: 'orders', partition: 2 },
+          ],
+        },
+      ],
+    }),
+  )
   first.on(ShareGroupDescribe, ({ groupIds }) => ({
     throttleTimeMs: 0,
     groups: groupIds.map((groupId) => ({

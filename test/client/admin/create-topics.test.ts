@@ -1,4 +1,5 @@
 import t from 'tap'
+import { whole } from '../../support/whole.ts'
 import { clientFor, clusterFor } from '../../testkit/embedded/fixture.ts'
 
 t.test('with ifNotExists, a topic that exists stays as it is, and other errors remain', async (t) => {
@@ -8,12 +9,13 @@ t.test('with ifNotExists, a topic that exists stays as it is, and other errors r
     { name: 'old', partitions: 2 },
     { name: 'new', partitions: 3 },
   ]
-  t.match(await admin.createTopics(topics, { ifNotExists: true, validateOnly: true }), sizes)
-  t.match(await admin.listTopics(), [{ name: 'old' }])
-  t.match(await admin.createTopics(topics, { ifNotExists: true }), sizes)
-  t.match(await admin.describeConfigs({ type: 'topic', name: 'old' }, ['retention.ms']), [
-    { isDefault: true },
-  ])
+  t.match(await admin.createTopics(topics, { ifNotExists: true, validateOnly: true }), whole(sizes))
+  t.match(await admin.listTopics(), whole([{ name: 'old' }]))
+  t.match(await admin.createTopics(topics, { ifNotExists: true }), whole(sizes))
+  t.match(
+    await admin.describeConfigs({ type: 'topic', name: 'old' }, ['retention.ms']),
+    whole([{ isDefault: true }]),
+  )
   await t.rejects(admin.createTopics([...topics, { name: 'a b' }], { ifNotExists: true }), {
     code: 'INVALID_TOPIC_EXCEPTION',
   })
@@ -27,5 +29,9 @@ t.test('with ifNotExists, a user who may only create topics can repeat the call'
   const sasl = { mechanism: 'PLAIN', username: 'alice', password: 'secret' } as const
   const admin = clientFor(t, cluster, { sasl }).admin()
   for (const call of ['first', 'second'])
-    t.match(await admin.createTopics([{ name: 'a' }], { ifNotExists: true }), [{ partitions: -1 }], call)
+    t.match(
+      await admin.createTopics([{ name: 'a' }], { ifNotExists: true }),
+      whole([{ partitions: -1 }]),
+      call,
+    )
 })

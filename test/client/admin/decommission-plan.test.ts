@@ -4,6 +4,7 @@ import { planDecommission } from '../../../client/admin/decommission-plan.ts'
 import { KafkaError } from '../../../client/base/errors.ts'
 import type { PlanPartition } from '../../../src/planner/layout.ts'
 import type { Move } from '../../../src/planner/plan.ts'
+import { whole } from '../../support/whole.ts'
 
 const broker = (nodeId: number, rack: string | null = null) => ({ nodeId, rack })
 const placed = (topic: string, ...placements: number[][]): PlanPartition[] =>
@@ -118,7 +119,7 @@ t.test('too few brokers', async (t) => {
 t.test('a partition that has returned moves to a broker that was not tried', async (t) => {
   const brokers = [1, 2, 3, 4, 5].map((id) => broker(id))
   const returned = { topic: 'orders', partition: 0, replicas: [1, 2, 4], avoided: [5] }
-  t.match(planDecommission(4, brokers, [returned, ...placed('other', [3], [3])]), [{ to: [1, 2, 3] }])
+  t.match(planDecommission(4, brokers, [returned, ...placed('other', [3], [3])]), whole([{ to: [1, 2, 3] }]))
 })
 
 t.test('a replica waits for the disk space that moves within its host will free', async (t) => {

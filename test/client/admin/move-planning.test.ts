@@ -5,6 +5,7 @@ import type { Client } from '../../../client/client.ts'
 import { partitionsOf } from '../../../client/connection/metadata.ts'
 import { type ClusterRebalanceOptions, rebalance } from '../../../src/tools/cli/rebalance/rebalance.ts'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 
 /** What no move uses of a large disk. */
 const headroomBytes = 16 * 2 ** 30
@@ -94,7 +95,7 @@ t.test(
       scene.fill(3, 85)
       await scene.rebalance()
       t.strictSame(await scene.replicaCounts(), [3, 3, 0])
-      t.match(scene.warnings.splice(0), [/disk space .* broker 3/])
+      t.match(scene.warnings.splice(0), whole([/disk space .* broker 3/]))
       for (const id of [1, 2]) scene.fill(id, 85)
       await scene.rebalance()
       t.strictSame([await scene.replicaCounts(), scene.warnings], [[2, 2, 2], []])

@@ -6,6 +6,7 @@ import { FindCoordinator } from '../../../src/protocol/apis/find-coordinator.ts'
 import { ListTransactions } from '../../../src/protocol/apis/list-transactions.ts'
 import { WriteTxnMarkers } from '../../../src/protocol/apis/write-txn-markers.ts'
 import type { RequestOf } from '../../../src/protocol/notation.ts'
+import { whole } from '../../support/whole.ts'
 import { createClient } from '../create-client.ts'
 import { ScriptedBroker } from '../scripted-broker.ts'
 
@@ -73,5 +74,8 @@ t.test('a transaction hangs when it is open in a partition and not at its coordi
     code: 'INVALID_TXN_STATE',
   })
   await admin.abortHangingTransaction({ topic: 'orders', partition: 0, startOffset: 30 })
-  t.match(markers, [{ producerId: 3, producerEpoch: 8, transactionResult: false, coordinatorEpoch: 0 }])
+  t.match(
+    markers,
+    whole([{ producerId: 3, producerEpoch: 8, transactionResult: false, coordinatorEpoch: 0 }]),
+  )
 })

@@ -1,6 +1,7 @@
 /** Creations and deletions that are retried although an earlier attempt may have taken effect. */
 import t, { type Test } from 'tap'
 import type { NewTopic } from '../../../client/client.ts'
+import { whole } from '../../support/whole.ts'
 import { clientFor, clusterFor } from '../../testkit/embedded/fixture.ts'
 
 async function start(t: Test) {
@@ -24,10 +25,7 @@ t.test('a creation whose response is lost succeeds', async (t) => {
     { name: 'flag', configs: { 'unclean.leader.election.enable': 'False' } },
   ]
   const fault = faults.dropResponses(creation)
-  t.match(
-    await admin.createTopics(topics),
-    topics.map(({ name }) => ({ name })),
-  )
+  t.match(await admin.createTopics(topics), whole(topics.map(({ name }) => ({ name }))))
   t.equal(fault.fired, 1)
 })
 
@@ -69,7 +67,7 @@ t.test('the retry of a deletion spares a topic that has been created since', asy
   await held.whenFired()
   held.undo()
   await deleting
-  t.match(await other.listTopics(), [{ name: 'orders' }])
+  t.match(await other.listTopics(), whole([{ name: 'orders' }]))
 })
 
 t.test(

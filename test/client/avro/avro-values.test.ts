@@ -4,6 +4,7 @@ import t from 'tap'
 import { type AvroOptions, avro } from '../../../client/avro/avro.ts'
 import { SchemaRegistry } from '../../../client/registry/schema-registry.ts'
 import { startHttp } from '../../services/http/fixture.ts'
+import { whole } from '../../support/whole.ts'
 import { failure } from '../failure.ts'
 
 const { url, client, request } = await startHttp(t)
@@ -108,7 +109,7 @@ t.test('HTTP shows what the client has written', async (t) => {
   const value = { id: -5_000_000_000_000_001, at: 1_700_000_000_123_456_789n, by: { Bank: { iban: 'X' } } }
   await client.producer().send({ topic: 'paid', value: await write(value) })
   const { body } = await request('GET', '/api/topics/paid/records?encoding=schema')
-  t.has(body, [{ value: { ...value, at: '1700000000123456789' } }])
+  t.has(body, whole([{ value: { ...value, at: '1700000000123456789' } }]))
 })
 
 t.test('a reader resolves branches by name, and promotes values', async (t) => {

@@ -1,6 +1,7 @@
 /** Mistakes of plain JavaScript are refused by name before any request, unless an earlier release worked in spite of them. */
 import t, { type Test } from 'tap'
 import { Client } from '../../../client/client.ts'
+import { whole } from '../../support/whole.ts'
 import { createClient, createImpatientClient } from '../create-client.ts'
 import { ScriptedBroker } from '../scripted-broker.ts'
 import { simulated } from '../simulated.ts'
@@ -98,6 +99,6 @@ t.test(
     const producer = client.producer()
     t.match(await producer.send({ topic: 'a', value: 'x' }), { offset: 0 })
     await producer.send(wrong({ topic: 'a', value: 'x', jobId: 1 }))
-    t.match(emitted.args(), [[/'jobId' is no option/, 'LograftWarning']])
+    t.match(emitted.args(), whole([[/'jobId' is no option/, 'LograftWarning']]))
   },
 )

@@ -7,6 +7,7 @@ import { nodeTransport, type Stream, type Transport } from '../../../client/base
 import { Cluster } from '../../../client/connection/cluster.ts'
 import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
 import { Metadata } from '../../../src/protocol/apis/metadata.ts'
+import { whole } from '../../support/whole.ts'
 import { createClient } from '../create-client.ts'
 import { failure } from '../failure.ts'
 import { ScriptedBroker, stall } from '../scripted-broker.ts'
@@ -78,7 +79,7 @@ t.test('a local broker gets all Metadata requests, even while another connection
   cluster.brokers.add({ nodeId: 2, ...remoteBroker })
   await cluster.brokers.connection(2, 'main')
   const responses = await Promise.all([cluster.metadata.fetch([], false), cluster.metadata.fetch([], false)])
-  for (const { brokers } of responses) t.match(brokers, [localBroker])
+  for (const { brokers } of responses) t.match(brokers, whole([localBroker]))
 })
 
 t.test('an address that does not respond holds up the others only briefly', async (t) => {
@@ -93,6 +94,6 @@ t.test('an address that does not respond holds up the others only briefly', asyn
   const transport = { ...nodeTransport, random: { float: () => 0.99 } }
   const bootstrap = [silent.bootstrap, broker.bootstrap].join()
   const client = createClient(t, bootstrap, { transport, connectTimeoutMs: 60_000 })
-  t.match(await client.admin({ timeoutMs: 5_000 }).listTopics(), [{ name: 'orders' }])
+  t.match(await client.admin({ timeoutMs: 5_000 }).listTopics(), whole([{ name: 'orders' }]))
   t.equal(attempts, 1)
 })

@@ -10,6 +10,7 @@ import { Compressor } from '../../../client/connection/compressor.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
 import { codecOf } from '../../../src/records/batch.ts'
 import { codecs, expand } from '../../../src/records/codecs.ts'
+import { whole } from '../../support/whole.ts'
 import { hangUp, ScriptedBroker } from '../scripted-broker.ts'
 
 const text = Array.from({ length: 40_000 }, (_, i) => `{"order":${i},"total":${(i * 31) % 997}}`).join('')
@@ -106,6 +107,6 @@ t.test('without working threads the caller compresses the batch', async (t) => {
   t.same(await Promise.all(results), [null, null, null])
   t.equal(broken.threadCount, 0)
   t.notOk(broken.isWorthwhile('gzip', megabyte.length), 'later batches do not wait for a thread')
-  t.match(warnings, [/^a compression thread has ended: out of memory; /])
+  t.match(warnings, whole([/^a compression thread has ended: out of memory; /]))
   lifetime.cancel(new ClientClosed('client'))
 })

@@ -3,6 +3,7 @@
 /** A member of the consumer protocol under faults. contract/consumer-protocol.ts has the ordinary cases. */
 import t from 'tap'
 import type { Client, ConsumerOptions, ConsumerRecord } from '../../../client/client.ts'
+import { whole } from '../../support/whole.ts'
 import { collect } from '../contract/context.ts'
 import { simulated } from '../simulated.ts'
 
@@ -57,7 +58,7 @@ for (const api of ['OffsetCommit', 'TxnOffsetCommit'] as const) {
       t.equal(stale.fired, 1)
       t.match(
         await client.admin().committedOffsets('g'),
-        [1, 0, 0, 0].map((offset, partition) => ({ partition, offset })),
+        whole([1, 0, 0, 0].map((offset, partition) => ({ partition, offset }))),
       )
     })
   })

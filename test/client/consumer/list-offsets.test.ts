@@ -2,6 +2,7 @@
 import t from 'tap'
 import { Client } from '../../../client/client.ts'
 import { ListOffsets } from '../../../src/protocol/apis/list-offsets.ts'
+import { whole } from '../../support/whole.ts'
 import { ScriptedBroker } from '../scripted-broker.ts'
 
 t.test('a record that arrives during a look-up by timestamp is not skipped', async (t) => {
@@ -18,5 +19,5 @@ t.test('a record that arrives during a look-up by timestamp is not skipped', asy
   const client = new Client({ bootstrap: broker.bootstrap })
   t.teardown(() => client.close())
   const position = { topic: 'orders', partition: 0, at: { timestamp: 1_000 } }
-  t.match(await client.admin().listOffsets([position]), [{ offset: 0 }])
+  t.match(await client.admin().listOffsets([position]), whole([{ offset: 0 }]))
 })

@@ -1,6 +1,7 @@
 import t from 'tap'
 import type { Cluster } from '../../../client/connection/cluster.ts'
 import { type HeartbeatResponse, MemberSession } from '../../../client/consumer/member-session.ts'
+import { whole } from '../../support/whole.ts'
 
 t.test('a member asks for its assignment again after a reconnect between two heartbeats', async (t) => {
   const brokers = { disconnects: 0 }
@@ -16,9 +17,9 @@ t.test('a member asks for its assignment again after a reconnect between two hea
       return { errorCode: 0, memberEpoch: 1, assignment } as HeartbeatResponse
     },
   })
-  t.match(await session.heartbeat(), { assignment: [] })
+  t.match(await session.heartbeat(), whole({ assignment: [] }))
   partitions = [0]
   brokers.disconnects++
-  t.match(await session.heartbeat(), { assignment: [{ topicId: 'a', partition: 0 }] })
+  t.match(await session.heartbeat(), whole({ assignment: [{ topicId: 'a', partition: 0 }] }))
   t.strictSame(await session.heartbeat(), { type: 'confirmed', assignment: null })
 })

@@ -4,6 +4,7 @@ import type { ConsumerOptions, Truncation } from '../../../client/client.ts'
 import { OffsetCommit } from '../../../src/protocol/apis/offset-commit.ts'
 import { OffsetForLeaderEpoch } from '../../../src/protocol/apis/offset-for-leader-epoch.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { simulated } from '../simulated.ts'
 import { fixture, Log, serveGroup } from './fixture.ts'
 
@@ -93,7 +94,7 @@ t.test('an offset after a gap is committed with an epoch that reaches it', async
   for (const finish of finishers.slice(0, 2)) finish()
   await Promise.resolve()
   await consumer.commit()
-  t.match(commits, [{ committedOffset: 2, committedLeaderEpoch: 3 }])
+  t.match(commits, whole([{ committedOffset: 2, committedLeaderEpoch: 3 }]))
 })
 
 t.test(

@@ -2,6 +2,7 @@
 import t, { type Test } from 'tap'
 import type { ConsumerOptions } from '../../../client/client.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { clientFor, clusterFor } from '../../testkit/embedded/fixture.ts'
 import { take } from './fixture.ts'
 
@@ -31,11 +32,11 @@ t.test('the last record moves the position past the markers and aborted records 
   await write('abort')
   for await (const { offset } of consumer) {
     t.equal(offset, 0)
-    t.match(consumer.positions, [{ position: 4, lag: 0 }])
+    t.match(consumer.positions, whole([{ position: 4, lag: 0 }]))
     await consumer.commit()
     break
   }
-  t.match(await admin.groupOffsets({ groupId: 'g', members: [] }), [{ committed: 4, lag: 0 }])
+  t.match(await admin.groupOffsets({ groupId: 'g', members: [] }), whole([{ committed: 4, lag: 0 }]))
 })
 
 t.test('the lag of a group is reported while a transaction has pending offsets', async (t) => {
@@ -48,8 +49,8 @@ t.test('the lag of a group is reported while a transaction has pending offsets',
   await admin.committedOffsets('g')
   const open = producer.transaction()
   await open.commitOffsets(at(2))
-  t.match(await admin.groupOffsets({ groupId: 'g', members: [] }), [{ committed: 1 }])
-  t.match(await admin.committedOffsets('g', { requireStable: false }), [{ offset: 1 }])
+  t.match(await admin.groupOffsets({ groupId: 'g', members: [] }), whole([{ committed: 1 }]))
+  t.match(await admin.committedOffsets('g', { requireStable: false }), whole([{ offset: 1 }]))
   await open.abort()
 })
 
@@ -59,7 +60,7 @@ t.test('the position passes an aborted transaction that arrives while the loop i
   await consumer.batches().next()
   await write('abort')
   await until('the consumer has fetched the marker', () => consumer.positions[0]?.highWatermark === 4)
-  t.match(consumer.positions, [{ position: 4, lag: 0 }])
+  t.match(consumer.positions, whole([{ position: 4, lag: 0 }]))
 })
 
 t.test('skipping markers does not commit a record that was not processed', async (t) => {
@@ -69,7 +70,7 @@ t.test('skipping markers does not commit a record that was not processed', async
   await write('abort')
   await until('the consumer has fetched the marker', () => consumer.positions[0]?.highWatermark === 4)
   await consumer.close()
-  t.match(await admin.committedOffsets('g'), [{ offset: 0 }])
+  t.match(await admin.committedOffsets('g'), whole([{ offset: 0 }]))
 })
 
 t.test('with read_committed, an open transaction does not count as lag', async (t) => {
@@ -77,5 +78,5 @@ t.test('with read_committed, an open transaction does not count as lag', async (
   await write('commit')
   await write('open')
   await consumer.batches().next()
-  t.match(consumer.positions, [{ position: 2, highWatermark: 3, lag: 0 }])
+  t.match(consumer.positions, whole([{ position: 2, highWatermark: 3, lag: 0 }]))
 })

@@ -2,6 +2,7 @@
 /** Every partition makes progress while topics change, and no record is lost on the way out of a loop. */
 import t from 'tap'
 import type { ConsumerOptions, ConsumerRecord } from '../../../client/client.ts'
+import { whole } from '../../support/whole.ts'
 import { failure } from '../failure.ts'
 import { simulated } from '../simulated.ts'
 
@@ -87,7 +88,7 @@ t.test('a record that arrives for a loop that was left goes to the next loop', a
     await left.return?.()
     await send(1)
     t.match(await pending, { done: true })
-    t.match(await consumer.batches().next(), { value: { records: [{ offset: 0 }] } })
+    t.match(await consumer.batches().next(), whole({ value: { records: [{ offset: 0 }] } }))
   })
 })
 
@@ -100,8 +101,8 @@ t.test('a loop that awaits close is not blocked for long, and its record stays u
       if (offset === 1) await consumer.close()
       t.ok(Date.now() - start < 5_000)
     }
-    t.match(logged, [/leave the loop before you await close/])
-    t.match(await client.admin().committedOffsets('g'), [{ offset: 1 }])
+    t.match(logged, whole([/leave the loop before you await close/]))
+    t.match(await client.admin().committedOffsets('g'), whole([{ offset: 1 }]))
   })
 })
 

@@ -1,6 +1,7 @@
 /** A position never runs ahead of the records that the application has received. */
 import t from 'tap'
 import { WaitList } from '../../../src/io/waiting.ts'
+import { whole } from '../../support/whole.ts'
 import { carts, withCarts } from '../snapshots/carts.ts'
 
 const options = { topics: ['carts'], from: 'beginning', stopAtEnd: true } as const
@@ -58,10 +59,10 @@ t.test('commit() leaves out a record that is still being decoded', async (t) => 
   const next = records.next()
   await asked.wait()
   await consumer.commit()
-  t.match(consumer.positions, [{ position: 4, committed: 4, lag: 6 }])
+  t.match(consumer.positions, whole([{ position: 4, committed: 4, lag: 6 }]))
   answered.resolveAll()
   await next
-  t.match(consumer.positions, [{ position: 5 }])
+  t.match(consumer.positions, whole([{ position: 5 }]))
   await records.return?.()
 })
 
@@ -72,9 +73,9 @@ t.test('run stays before records that wait for their key, also after close', asy
   const [overtaken, released] = [new WaitList(), new WaitList()]
   const running = consumer.run(({ offset }) => (offset === 0 ? released.wait() : overtaken.resolveAll()))
   await overtaken.wait()
-  t.match(consumer.positions, [{ position: 1 }])
+  t.match(consumer.positions, whole([{ position: 1 }]))
   const closed = consumer.close()
   released.resolveAll()
   await Promise.all([closed, running])
-  t.match(consumer.positions, [{ position: 3 }])
+  t.match(consumer.positions, whole([{ position: 3 }]))
 })

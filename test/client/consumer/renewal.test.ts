@@ -2,6 +2,7 @@
 /** The offsets of quiet partitions, and commits that name partitions of other members. */
 import t from 'tap'
 import type { Consumer, ConsumerOptions } from '../../../client/client.ts'
+import { whole } from '../../support/whole.ts'
 import { failure } from '../failure.ts'
 import { type Stage, simulated } from '../simulated.ts'
 
@@ -135,7 +136,7 @@ for (const groupProtocol of ['classic', 'consumer'] as const) {
         await first.commit([...at(1, second), ...at(2, first)])
         t.match(await failure(first.commit(at(1, second))), { code: 'REBALANCE_IN_PROGRESS' })
         t.strictSame((await committed(stage)).sort(), ['2', '7'])
-        t.match(stage.logged, [/leaves out partitions that this member does not own/])
+        t.match(stage.logged, whole([/leaves out partitions that this member does not own/]))
       })
     },
   )

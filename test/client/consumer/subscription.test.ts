@@ -2,6 +2,7 @@
 import t from 'tap'
 import { cooperativeSticky, sticky } from '../../../client/consumer/sticky-assignor.ts'
 import { decodeMemberInfo, encodeSubscriptionFor } from '../../../client/consumer/subscription.ts'
+import { whole } from '../../support/whole.ts'
 
 t.test('previous assignments in the encodings of all clients', async (t) => {
   const now = {
@@ -28,20 +29,24 @@ t.test('previous assignments in the encodings of all clients', async (t) => {
     { memberId: 'x', groupInstanceId: null, topics: ['a'], owned: now.owned, generationId: -1 },
     'sticky before it had generations: Java 2.2',
   )
-  t.match(read(sticky, `0000 ${topics} 00000017 ${previous} 00000007`), now, 'sticky: Java 2.3, kafka-python')
+  t.match(
+    read(sticky, `0000 ${topics} 00000017 ${previous} 00000007`),
+    whole(now),
+    'sticky: Java 2.3, kafka-python',
+  )
   t.match(
     read(cooperativeSticky, `0001 ${topics} 00000004 00000007 ${previous}`),
-    now,
+    whole(now),
     'cooperative: Java 2.4',
   )
   t.match(
     read(cooperativeSticky, `0001 ${topics} 00000017 ${previous} 00000007 ${previous}`),
-    now,
+    whole(now),
     'cooperative: librdkafka',
   )
   t.match(
     read(sticky, `0000 ${topics} 00000003 ffffff`),
-    { owned: [], generationId: -1 },
+    whole({ owned: [], generationId: -1 }),
     'invalid user data are ignored',
   )
 })

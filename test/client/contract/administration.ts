@@ -2,6 +2,7 @@
 import type { Test } from 'tap'
 import type { KafkaError } from '../../../client/base/errors.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { failure } from '../failure.ts'
 import { type ContractContext, readAll } from './context.ts'
 
@@ -28,9 +29,10 @@ export async function administration(
     return described?.partitions.filter(({ leader, inSync }) => leader >= 0 && inSync.length > 0).length === 2
   })
 
-  t.match(await admin.describeConfigs({ type: 'topic', name: topic }, ['retention.ms']), [
-    { name: 'retention.ms', value: '86400000', isDefault: false, source: 'topic' },
-  ])
+  t.match(
+    await admin.describeConfigs({ type: 'topic', name: topic }, ['retention.ms']),
+    whole([{ name: 'retention.ms', value: '86400000', isDefault: false, source: 'topic' }]),
+  )
   await admin.alterConfigs(
     { type: 'topic', name: topic },
     { 'retention.ms': '3600000', 'segment.bytes': '2000000' },
@@ -50,11 +52,12 @@ export async function administration(
   t.equal((await failure(admin.createPartitions(topic, 3))).code, 'INVALID_PARTITIONS')
 
   await fill(topic, 100, 0, Date.now())
-  t.match(await admin.deleteRecords([{ topic, partition: 0, before: 60 }]), [
-    { partition: 0, lowWatermark: 60 },
-  ])
-  t.match(await admin.listOffsets([{ topic, partition: 0, at: 'beginning' }]), [{ offset: 60 }])
-  t.match(await admin.deleteRecords([{ topic, partition: 0, before: 'end' }]), [{ lowWatermark: 100 }])
+  t.match(
+    await admin.deleteRecords([{ topic, partition: 0, before: 60 }]),
+    whole([{ partition: 0, lowWatermark: 60 }]),
+  )
+  t.match(await admin.listOffsets([{ topic, partition: 0, at: 'beginning' }]), whole([{ offset: 60 }]))
+  t.match(await admin.deleteRecords([{ topic, partition: 0, before: 'end' }]), whole([{ lowWatermark: 100 }]))
   t.equal(
     (await failure(admin.deleteRecords([{ topic, partition: 0, before: 200 }]))).code,
     'OFFSET_OUT_OF_RANGE',

@@ -3,6 +3,7 @@ import { connect } from 'node:net'
 import type { Test } from 'tap'
 import type { ConsumerOptions } from '../../../client/client.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { adapter, quickConsumer } from '../kafkajs/libraries.ts'
 import { type ContractContext, collect, readAll, values } from './context.ts'
 
@@ -99,11 +100,10 @@ async function producerDefaults(t: Test, { client, newTopic }: ContractContext):
         producer.send({ topic, value, timestamp: value === 'bad' ? tomorrow() : undefined }),
       ),
     )
-    t.match(outcomes, [
-      { value: { offset: 0 } },
-      { reason: { code: 'INVALID_TIMESTAMP' } },
-      { value: { offset: 1 } },
-    ])
+    t.match(
+      outcomes,
+      whole([{ value: { offset: 0 } }, { reason: { code: 'INVALID_TIMESTAMP' } }, { value: { offset: 1 } }]),
+    )
   }
 }
 

@@ -7,6 +7,7 @@ import { EndTxn } from '../../../src/protocol/apis/end-txn.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
 import { TxnOffsetCommit } from '../../../src/protocol/apis/txn-offset-commit.ts'
 import { codecs } from '../../../src/records/codecs.ts'
+import { whole } from '../../support/whole.ts'
 import { failure } from '../failure.ts'
 import { Interceptor, refusal } from '../interceptor.ts'
 import { numbers } from '../producer/fixture.ts'
@@ -142,7 +143,7 @@ async function transactions(t: Test, context: ContractContext, version: number):
   // This record waits for the markers of the transaction before it.
   const transaction = producer.transaction()
   await transaction.send(record('committed'))
-  t.match(await context.admin.committedOffsets(topic), [{ offset: 3 }], 'the last offset counts')
+  t.match(await context.admin.committedOffsets(topic), whole([{ offset: 3 }]), 'the last offset counts')
 
   wire.on(EndTxn, async (_, forward) => ({
     ...(await forward()),

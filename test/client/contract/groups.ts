@@ -6,6 +6,7 @@ import type { ConsumerRecord } from '../../../client/base/record.ts'
 import { Client } from '../../../client/client.ts'
 import type { Consumer } from '../../../client/consumer/consumer.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { failure } from '../failure.ts'
 import { watch } from '../watch.ts'
 import { type ContractContext, collect, readAll, values } from './context.ts'
@@ -57,7 +58,7 @@ export async function groups(
     await consumer.close()
     t.match(
       await admin.committedOffsets(group),
-      [{ topic, partition: 0, offset: 5 }],
+      whole([{ topic, partition: 0, offset: 5 }]),
       'the record in hand included',
     )
   })

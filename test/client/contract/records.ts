@@ -2,6 +2,7 @@
 import type { Test } from 'tap'
 import type { ConsumerRecord } from '../../../client/base/record.ts'
 import { codecs } from '../../../src/records/codecs.ts'
+import { whole } from '../../support/whole.ts'
 import { failure } from '../failure.ts'
 import { type ContractContext, readAll, values } from './context.ts'
 
@@ -61,7 +62,11 @@ export async function records(t: Test, { client, newTopic, fill }: ContractConte
 
     const past = client.consumer({ topics: [topic], from: 5_000, stopAtEnd: true })
     t.same(await readAll(past), [], 'with stopAtEnd there is nothing to read')
-    t.match(past.positions, [{ position: 100 }], 'and the position is the end, which a group may commit')
+    t.match(
+      past.positions,
+      whole([{ position: 100 }]),
+      'and the position is the end, which a group may commit',
+    )
 
     const beyond = client.consumer({ topics: [topic], from: 5_000 })
     t.equal((await failure(readAll(beyond))).code, 'NO_OFFSET', 'an offset outside the log is an error')

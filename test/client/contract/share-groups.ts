@@ -11,6 +11,7 @@ import {
   type ShareHandler,
 } from '../../../client/client.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { failure } from '../failure.ts'
 import { type ContractContext, readAll, values } from './context.ts'
 
@@ -126,7 +127,7 @@ export async function shareGroups(t: Test, context: ContractContext): Promise<vo
       reasons.push(signal.reason)
     })
     t.same(await results(2), ['0#1 accepted LOCK_LOST', '0#2 accepted'])
-    t.match(reasons, [{ name: 'LockLost', message: /does not renew locks/ }])
+    t.match(reasons, whole([{ name: 'LockLost', message: /does not renew locks/ }]))
   })
 
   t.test('a handler that exceeds handlerTimeoutMs has failed', async (t) => {
@@ -255,7 +256,7 @@ export async function shareGroups(t: Test, context: ContractContext): Promise<vo
     const { worker, results } = work(t, topic, ({ offset }) => offset === 2 && opened, { concurrency: 2 })
     await results(3)
     const group = await admin.describeGroup(topic)
-    t.match(group, { type: 'share', state: 'Stable', members: [{ assignment: [partition] }] })
+    t.match(group, whole({ type: 'share', state: 'Stable', members: [{ assignment: [partition] }] }))
     t.same(await admin.groupOffsets(group), [{ ...partition, committed: 2, end: 5, lag: 1, member: null }])
     const isListed = async (type: 'share' | 'consumer') =>
       (await admin.listGroups({ types: [type] })).some(({ groupId }) => groupId === topic)

@@ -4,6 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Test } from 'tap'
 import { InvalidArgument, ProducerFenced, TransactionAborted } from '../../../client/base/errors.ts'
 import type { Transform } from '../../../client/transactions/transform.ts'
+import { whole } from '../../support/whole.ts'
 import type { ContractContext } from './context.ts'
 
 export async function transactions(
@@ -174,13 +175,13 @@ export async function transactions(
       }
       await transaction.commit()
     }
-    t.match(await admin.committedOffsets(groupId), [{ topic: source, partition: 0, offset: 3 }])
+    t.match(await admin.committedOffsets(groupId), whole([{ topic: source, partition: 0, offset: 3 }]))
     t.strictSame(await read(target), ['0/0', '0/1', '0/2'])
     await consumer.close()
     await producer.transaction((transaction) =>
       transaction.commitOffsets({ groupId, offsets: [{ topic: source, partition: 0, offset: 5 }] }),
     )
-    t.match(await admin.committedOffsets(groupId), [{ topic: source, partition: 0, offset: 5 }])
+    t.match(await admin.committedOffsets(groupId), whole([{ topic: source, partition: 0, offset: 5 }]))
   })
 
   await t.test(

@@ -7,6 +7,7 @@ import { letterStorageConfigs } from '../../../src/protocol/queues.ts'
 import { Queue } from '../../broker/dead-letters/queue.ts'
 import { passwordOf, SecuredBrokers } from '../../services/http/access/secured.ts'
 import { contentsOf } from '../../support/dead-letters.ts'
+import { whole } from '../../support/whole.ts'
 
 const keep = 'lograft.dead.letters.keep'
 const reject = () => Promise.reject(new RejectRecord('no'))
@@ -46,7 +47,7 @@ for (const featureLevelMax of [9, 10]) {
       await root.alterConfigs({ type: 'topic', name: 'plain' }, fix)
       for (const topic of ['plain', ...Object.keys(accepted)]) {
         await run(alice, topic)
-        t.match(await root.listOffsets([{ topic, partition: 0, at: 'end' }]), [{ offset: 1 }], topic)
+        t.match(await root.listOffsets([{ topic, partition: 0, at: 'end' }]), whole([{ offset: 1 }]), topic)
       }
 
       for (const [name, names] of [

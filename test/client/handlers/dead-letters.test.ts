@@ -2,6 +2,7 @@
 /** Dead letters of `run` in virtual time. */
 import t from 'tap'
 import { RegistryFailed, RejectRecord, type Serde, string } from '../../../client/client.ts'
+import { whole } from '../../support/whole.ts'
 import { simulated } from '../simulated.ts'
 
 const group = { topics: ['jobs'], groupId: 'g', from: 'beginning' } as const
@@ -57,7 +58,7 @@ t.test(
         throw new Error('failed')
       })
       t.same(seen, ['0', '0'])
-      t.match(await cluster.records('dead', { encoding: 'utf8' }), [{ value: '0' }])
+      t.match(await cluster.records('dead', { encoding: 'utf8' }), whole([{ value: '0' }]))
     })
   },
 )
@@ -109,7 +110,7 @@ t.test('a seek abandons a dead letter that cannot be written', async (t) => {
     await until(() => seen.length === 4)
     await consumer.close()
     t.same(seen, [0, 0, 1, 2])
-    t.match(await client.admin().committedOffsets('g'), [{ offset: 3 }])
+    t.match(await client.admin().committedOffsets('g'), whole([{ offset: 3 }]))
   })
 })
 

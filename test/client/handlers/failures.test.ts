@@ -4,6 +4,7 @@ import t from 'tap'
 import { describeFailure } from '../../../client/base/failure.ts'
 import { type FailedDelivery, type FailureDescription, RejectRecord } from '../../../client/client.ts'
 import { deadLetterErrorOf, deadLetterOf } from '../../../client/handlers/dead-letter-headers.ts'
+import { whole } from '../../support/whole.ts'
 import { simulated } from '../simulated.ts'
 
 const group = { topics: ['jobs'], groupId: 'g', from: 'beginning' } as const
@@ -54,11 +55,14 @@ t.test('any value has a bounded description', async (t) => {
 t.test('a huge message displaces neither the frames nor the cause', async (t) => {
   class ShippingError extends Error {}
   const computeShipping = () => new ShippingError('x\n'.repeat(1e5), { cause: refused('a') })
-  t.match(describeFailure(computeShipping()), {
-    className: 'ShippingError',
-    causes: [{ className: 'Error', code: 'ECONNREFUSED' }],
-    stack: /at computeShipping.*\nCaused by: Error \[ECONNREFUSED\]: connect a\n +at refused/s,
-  })
+  t.match(
+    describeFailure(computeShipping()),
+    whole({
+      className: 'ShippingError',
+      causes: [{ className: 'Error', code: 'ECONNREFUSED' }],
+      stack: /at computeShipping.*\nCaused by: Error \[ECONNREFUSED\]: connect a\n +at refused/s,
+    }),
+  )
 })
 
 for (const kind of ['consumer', 'shareConsumer'] as const) {

@@ -5,6 +5,7 @@ import type { ConsumerRunConfig } from 'kafkajs'
 import t from 'tap'
 import { startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { nextEvent } from './comparison.ts'
 import { adapter, quickConsumer } from './libraries.ts'
 
@@ -52,7 +53,7 @@ t.test('blank values of acks do not turn acknowledgements off', async (t) => {
   const sendWith = (acks: unknown) =>
     producer.send({ topic, acks: acks as number, messages: [{ value: 'v' }] })
   for (const acks of ['', ' ', false, 'all']) await t.rejects(sendWith(acks), /Invalid acks/)
-  for (const acks of [null, '1']) t.match(await sendWith(acks), [{ errorCode: 0 }])
+  for (const acks of [null, '1']) t.match(await sendWith(acks), whole([{ errorCode: 0 }]))
 })
 
 t.test('a blank offset or partition is not 0', async (t) => {

@@ -11,6 +11,7 @@ import type {
   Producer,
 } from 'kafkajs'
 import t, { type Test } from 'tap'
+import { whole } from '../../support/whole.ts'
 import { adapter, original } from './libraries.ts'
 import { type KafkaStage, simulatedWith } from './simulated-kafka.ts'
 
@@ -147,10 +148,10 @@ test('so do those of a producer and an admin client', async (t, stage) => {
 test('disconnect ends a connect that would retry for ever', async (t, { kafkaWith, cluster }) => {
   await cluster.brokers[0]?.kill()
   const producer = kafkaWith({ retry: { retries: Infinity } }).producer()
-  t.match(await Promise.allSettled([producer.connect(), producer.disconnect()]), [
-    { status: 'rejected' },
-    { status: 'fulfilled' },
-  ])
+  t.match(
+    await Promise.allSettled([producer.connect(), producer.disconnect()]),
+    whole([{ status: 'rejected' }, { status: 'fulfilled' }]),
+  )
 })
 
 testBoth(
@@ -450,7 +451,7 @@ testBoth('a transaction is inactive from the call of commit on', async (t, stage
     transaction.abort(),
   ])
   t.equal(transaction.isActive(), false)
-  t.match(await calls, [{ status: 'fulfilled' }, { status: 'rejected' }, { status: 'rejected' }])
+  t.match(await calls, whole([{ status: 'fulfilled' }, { status: 'rejected' }, { status: 'rejected' }]))
   t.strictSame(await stored(stage), ['a'])
 })
 
@@ -467,7 +468,7 @@ testBoth('a transaction is inactive after a rejected abort', async (t, stage) =>
   const transaction = await (await transactional(stage)).transaction()
   await transaction.send(recordOf('a'))
   await (await transactional(stage)).transaction()
-  t.match(await Promise.allSettled([transaction.abort()]), [{ status: 'rejected' }])
+  t.match(await Promise.allSettled([transaction.abort()]), whole([{ status: 'rejected' }]))
   t.equal(transaction.isActive(), false)
 })
 
@@ -492,7 +493,7 @@ test('a refusal after a lost response is reported as a timeout, and the producer
   t.equal(first.isActive(), false)
   const second = await producer.transaction()
   await second.send(recordOf('c'))
-  t.match(await Promise.allSettled([first.abort()]), [{ status: 'rejected' }])
+  t.match(await Promise.allSettled([first.abort()]), whole([{ status: 'rejected' }]))
   await second.commit()
   t.strictSame(await stored(stage), ['a', 'b', 'c'])
 })
@@ -504,7 +505,7 @@ test('a transaction that disconnect has aborted cannot be committed', async (t, 
   await producer.disconnect()
   await producer.connect()
   t.equal(transaction.isActive(), false)
-  t.match(await Promise.allSettled([transaction.commit()]), [{ status: 'rejected' }])
+  t.match(await Promise.allSettled([transaction.commit()]), whole([{ status: 'rejected' }]))
 })
 
 testBoth('a message for a partition that does not exist leaves its transaction intact', async (t, stage) => {

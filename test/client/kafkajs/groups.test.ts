@@ -4,6 +4,7 @@ import type { Consumer, ConsumerConfig, KafkaConfig } from 'kafkajs'
 import t, { type Test } from 'tap'
 import { type ClusterOptions, startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { nextEvent } from './comparison.ts'
 import { adapter, type Library, original, quickConsumer, quickRetry } from './libraries.ts'
 
@@ -264,7 +265,7 @@ t.test('a commit that has failed is repeated without another message', async (t)
   const committed = nextEvent(consumer, 'COMMIT_OFFSETS')
   cluster.faults.failRequests({ api: 'OffsetCommit', error: 'REBALANCE_IN_PROGRESS', times: 1 })
   await send(1)
-  t.match((await committed).payload, { topics: [{ topic, partitions: [{ offset: '1' }] }] })
+  t.match((await committed).payload, whole({ topics: [{ topic, partitions: [{ offset: '1' }] }] }))
 })
 
 t.test('TLS with SCRAM', async (t) => {

@@ -1,6 +1,7 @@
 /** The adapter's producer is idempotent by default, and still accepts all that kafkajs' producer does. */
 import type { ProducerConfig } from 'kafkajs'
 import t from 'tap'
+import { whole } from '../../support/whole.ts'
 import { adapter } from './libraries.ts'
 import { type KafkaStage, simulatedWith } from './simulated-kafka.ts'
 
@@ -78,11 +79,10 @@ t.test('a bad timestamp fails only its own send, also in a compressed batch', as
           send(value, { compression }, value === 'bad' ? { timestamp: '4000000000000' } : {}),
         ),
       )
-      t.match(outcomes, [
-        { status: 'fulfilled' },
-        { reason: { type: 'INVALID_TIMESTAMP' } },
-        { status: 'fulfilled' },
-      ])
+      t.match(
+        outcomes,
+        whole([{ status: 'fulfilled' }, { reason: { type: 'INVALID_TIMESTAMP' } }, { status: 'fulfilled' }]),
+      )
     }
     t.same(await stored(), ['first', 'a', 'b', 'a', 'b'])
   })

@@ -4,6 +4,7 @@ import t, { type Test } from 'tap'
 import { type Client, OffsetConflict } from '../../../client/client.ts'
 import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
 import { ConditionalProduce } from '../../../src/protocol/apis/conditional-produce.ts'
+import { whole } from '../../support/whole.ts'
 import { failure } from '../failure.ts'
 import { silence } from '../scripted-broker.ts'
 import { type Stage, simulated } from '../simulated.ts'
@@ -18,10 +19,10 @@ const test = (title: string, scenario: (t: Test, stage: Stage) => Promise<void>)
 test('records are appended together, and only at the end', async (t, { client, cluster }) => {
   const producer = client.producer({ compression: 'gzip' })
   const records = [{ key: 'a', value: '1', headers: { by: 'ada' } }, { value: '2' }]
-  t.match(await producer.append({ ...jobs, expectedOffset: 0, records }), [
-    { ...jobs, offset: 0 },
-    { offset: 1 },
-  ])
+  t.match(
+    await producer.append({ ...jobs, expectedOffset: 0, records }),
+    whole([{ ...jobs, offset: 0 }, { offset: 1 }]),
+  )
   for (const expectedOffset of [0, 1, 3]) {
     const error = await failure(append(client, expectedOffset))
     t.type(error, OffsetConflict)
@@ -33,12 +34,15 @@ test('records are appended together, and only at the end', async (t, { client, c
       message: /ends at offset 2/,
     })
   }
-  t.match(await cluster.records('jobs', { encoding: 'utf8' }), [{ key: 'a', value: '1' }, { value: '2' }])
+  t.match(
+    await cluster.records('jobs', { encoding: 'utf8' }),
+    whole([{ key: 'a', value: '1' }, { value: '2' }]),
+  )
 })
 
 test('an append whose response is lost succeeds, once', async (t, { client, cluster }) => {
   const fault = cluster.faults.dropResponses({ api: 'ConditionalProduce', times: 1 })
-  t.match(await append(client, 0), [{ offset: 0, timestamp: 1 }])
+  t.match(await append(client, 0), whole([{ offset: 0, timestamp: 1 }]))
   t.equal(fault.fired, 1)
   t.equal((await cluster.records('jobs')).length, 1)
 })
@@ -49,7 +53,7 @@ test('an append finds its record while the client is over its consumer quota', a
   await client.admin().alterClientQuotas({ clientId: 'shop' }, { consumer_byte_rate: 20_000 })
   for await (const _ of client.consumer({ topics: ['jobs'], from: 'beginning', stopAtEnd: true }));
   stage.cluster.faults.dropResponses({ api: 'ConditionalProduce', times: 1 })
-  t.match(await append(client, 1), [{ offset: 1 }])
+  t.match(await append(client, 1), whole([{ offset: 1 }]))
 })
 
 test('an append whose request is lost conflicts with the same records of a rival', async (t, stage) => {
@@ -76,13 +80,13 @@ test('an offset of a deleted topic is not applied to its successor', async (t, {
   await append(other, 0, { topicId: next?.topicId })
   t.match(await failure(append(client, 1)), { code: 'UNKNOWN_TOPIC_ID', retriable: false })
   t.match(await failure(append(client, 1, { topicId: old?.topicId })), { code: 'UNKNOWN_TOPIC_ID' })
-  t.match(await append(client, 1), [{ offset: 1 }])
+  t.match(await append(client, 1), whole([{ offset: 1 }]))
 })
 
 test('close waits for an append', async (t, { client }) => {
   const appended = append(client, 0)
   await client.close()
-  t.match(await appended, [{ offset: 0 }])
+  t.match(await appended, whole([{ offset: 0 }]))
 })
 
 for (const seed of [1, 2, 3]) {

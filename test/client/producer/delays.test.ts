@@ -3,6 +3,7 @@ import t, { type Test } from 'tap'
 import { string } from '../../../client/base/serdes.ts'
 import type { ProducerRecord } from '../../../client/client.ts'
 import type { ClusterOptions } from '../../../src/testkit/embedded/embedded.ts'
+import { whole } from '../../support/whole.ts'
 import { clientFor, clusterFor, valuesOf } from '../../testkit/embedded/fixture.ts'
 import { fixture, numbers, values } from './fixture.ts'
 
@@ -145,7 +146,7 @@ t.test('only retention by age limits a delay', async (t) => {
   ]
   const producer = (await start(t, { topics, tieredStorage: true })).client.producer()
   const sends = topics.map(({ name }) => producer.send({ topic: name, key: 'k', value: 'a', delayMs: year }))
-  t.match(await outcomesOf(sends), [/^stored/, /^stored/, /^stored/, /retention/])
+  t.match(await outcomesOf(sends), whole([/^stored/, /^stored/, /^stored/, /retention/]))
 })
 
 t.test('Kafka gets no delayed record, but the others, and a copied header', async (t) => {
@@ -157,10 +158,10 @@ t.test('Kafka gets no delayed record, but the others, and a copied header', asyn
   ]
   const send = (by = producer) => outcomesOf(records.map((record) => by.send(record)))
   const expected = [/^stored/, /cannot delay records/, /^stored/]
-  t.match(await send(), expected)
-  t.match(await send(), expected, 'with an open connection')
+  t.match(await send(), whole(expected))
+  t.match(await send(), whole(expected), 'with an open connection')
   t.strictSame(values(broker), ['a', 'c', 'a', 'c'])
-  t.match(await send(client.producer({ acks: 0 })), expected)
+  t.match(await send(client.producer({ acks: 0 })), whole(expected))
 })
 
 t.test('a batch with a delayed record stays within 64 KiB', async (t) => {

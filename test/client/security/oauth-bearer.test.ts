@@ -3,6 +3,7 @@ import t, { type Test } from 'tap'
 import { nodeTransport } from '../../../client/base/transport.ts'
 import type { ClientOptions, OAuthBearerOptions, TokenProvider } from '../../../client/client.ts'
 import { TokenCache } from '../../../client/security/tokens.ts'
+import { whole } from '../../support/whole.ts'
 import { createClient } from '../create-client.ts'
 import { failure } from '../failure.ts'
 import { ScriptedSasl } from './scripted-sasl.ts'
@@ -68,7 +69,7 @@ t.test('re-authentication uses a new token, also when only the broker knows the 
   await call()
   server.advance(48_000)
   await call()
-  t.match(server.messages, [/opaque-1/, /opaque-2/])
+  t.match(server.messages, whole([/opaque-1/, /opaque-2/]))
 })
 
 t.test('an expired token fails at once, and the error says when it expired', async (t) => {

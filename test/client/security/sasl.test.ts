@@ -4,6 +4,7 @@ import t from 'tap'
 import { Client, type SaslOptions, TransactionAborted } from '../../../client/client.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
 import { scramKeys, serverSignature } from '../../../src/protocol/scram.ts'
+import { whole } from '../../support/whole.ts'
 import { createClient } from '../create-client.ts'
 import { failure } from '../failure.ts'
 import { ScriptedBroker, silence } from '../scripted-broker.ts'
@@ -24,7 +25,7 @@ t.test('PLAIN sends the credentials in UTF-8, and shows them nowhere', async (t)
   const producer = client.producer()
   await producer.send(record)
   t.strictSame(server.messages, ['\0alice\0sésame'])
-  t.match(events[0], [{ mechanism: 'PLAIN', sessionLifetimeMs: Infinity, isReauthentication: false }])
+  t.match(events[0], whole([{ mechanism: 'PLAIN', sessionLifetimeMs: Infinity, isReauthentication: false }]))
   server.verify = () => ({ reject: 'no' })
   const error = await failure(createClient(t, server.bootstrap, { sasl: plain }).admin().describeCluster())
   const shown = [client, producer, client.admin(), client.consumer({ topics: ['a'] }), events, error]
@@ -131,7 +132,7 @@ t.test('re-authentication waits for requests in flight, and holds back the other
     broker.seen.map(({ api }) => api),
     ['Produce', 'SaslHandshake', 'SaslAuthenticate', 'Metadata'],
   )
-  t.match(authenticated, [{ isReauthentication: true, sessionLifetimeMs: 10_000_000 }])
+  t.match(authenticated, whole([{ isReauthentication: true, sessionLifetimeMs: 10_000_000 }]))
   t.strictSame(disconnected, [])
 })
 

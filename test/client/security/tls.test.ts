@@ -12,6 +12,7 @@ import {
   type TlsOptions,
 } from '../../../client/client.ts'
 import { CertificateAuthority, type Identity } from '../../support/certificates.ts'
+import { whole } from '../../support/whole.ts'
 import { createClient, warningLogger } from '../create-client.ts'
 import { failure } from '../failure.ts'
 import { ScriptedBroker } from '../scripted-broker.ts'
@@ -213,5 +214,5 @@ t.test('the authorities before a damaged one are trusted, with a warning', async
   const { logger, warnings } = warningLogger()
   for (const bundle of [ca + ca.slice(0, 200), ca + damaged, [damaged, ca]])
     await send(createClient(t, broker.bootstrap, { tls: { ca: bundle }, logger }))
-  t.match(warnings, [/incomplete/, /number 2 is damaged/, /number 1 is damaged/])
+  t.match(warnings, whole([/incomplete/, /number 2 is damaged/, /number 1 is damaged/]))
 })

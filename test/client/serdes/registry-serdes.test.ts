@@ -10,6 +10,7 @@ import { isSerdeOutage } from '../../../client/handlers/handler.ts'
 import { jsonSchema } from '../../../client/json-schema/json-schema.ts'
 import { protobuf } from '../../../client/protobuf/protobuf.ts'
 import { startHttp } from '../../services/http/fixture.ts'
+import { whole } from '../../support/whole.ts'
 import { failure } from '../failure.ts'
 import { RegistryServer } from '../schema-registry-server.ts'
 
@@ -162,7 +163,7 @@ t.test('zod gives the type and the registered schema', async (t) => {
   const serde = jsonSchema(registry, z.object({ name: z.string() }))
   const { name } = await read(serde, await write(serde, 'names', { name: 'Ada' }))
   t.equal(name.toUpperCase(), 'ADA')
-  t.match(JSON.parse((await registry.version('names-value', 1)).schema), { required: ['name'] })
+  t.match(JSON.parse((await registry.version('names-value', 1)).schema), whole({ required: ['name'] }))
   t.match(await failure(() => jsonSchema(registry, v.string())), { message: /Standard JSON Schema/ })
 })
 

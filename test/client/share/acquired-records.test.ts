@@ -3,6 +3,7 @@ import { readAcquired } from '../../../client/share/acquired-records.ts'
 import { batchHeaderSize, writeCrc } from '../../../src/records/batch.ts'
 import { recordSizeMin } from '../../../src/records/record.ts'
 import { BatchBuilder } from '../../../src/records/records.ts'
+import { whole } from '../../support/whole.ts'
 
 function batchAt(offset: number, count: number): Buffer {
   const builder = new BatchBuilder({ codec: 'none' })
@@ -54,7 +55,7 @@ t.test('records that are not acquired are not decoded', async (t) => {
   for (const index of [0, 2, 4]) bytes[batchHeaderSize + (index + 1) * recordSizeMin - 1] = 1
   writeCrc(bytes, 0)
   t.same(read([bytes], [1, 1, 2], [3, 3, 1]), { records: ['1#2', '3#1'], gaps: [], unreadable: [] })
-  t.match(read([bytes], [2, 2, 1]).unreadable, [{ why: /-1 headers/ }])
+  t.match(read([bytes], [2, 2, 1]).unreadable, whole([{ why: /-1 headers/ }]))
 })
 
 t.test('in a compacted batch, records are selected by their own offsets', async (t) => {

@@ -5,6 +5,7 @@
  */
 import t from 'tap'
 import type { JobHandler } from '../../../client/client.ts'
+import { whole } from '../../support/whole.ts'
 import { type Stage, simulated } from '../simulated.ts'
 import { configure, fragile, work } from './work.ts'
 
@@ -41,7 +42,7 @@ for (const [limit, crashes, expected] of [
       const { results } = work(stage.client, handler, { concurrency: 12 })
       await stage.until(() => results.length === 10)
       t.same([most, [...attempts]], [expected, [1]])
-      t.match(results, Array(10).fill(/accepted$/))
+      t.match(results, whole(Array(10).fill(/accepted$/)))
     })
   })
 }

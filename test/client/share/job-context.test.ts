@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import t from 'tap'
 import type { FailedDelivery, JobHandler } from '../../../client/client.ts'
+import { whole } from '../../support/whole.ts'
 import { simulated } from '../simulated.ts'
 import { configure, fail, work } from './work.ts'
 
@@ -106,7 +107,7 @@ t.test('the log tells the last failure of a job from one that is retried', async
     await until(() => logged.length === 2)
     await worker.close()
     await running
-    t.match(logged, [/\(delivery 1\) was released: /, /\(delivery 2\) has failed its last attempt: /])
+    t.match(logged, whole([/\(delivery 1\) was released: /, /\(delivery 2\) has failed its last attempt: /]))
   })
 })
 
@@ -117,7 +118,7 @@ t.test('a worker of one queue gets copies of the jobs of a second, with one warn
     await client.producer().sendAll(topics.map((topic) => ({ topic, value: 'job' })))
     const { results } = work(client, () => {}, { ...mails, topics })
     await until(() => results.length === 2)
-    t.match(logged, [/group mails cannot finish the jobs of queue texts/])
+    t.match(logged, whole([/group mails cannot finish the jobs of queue texts/]))
     t.match((await client.admin().describeQueue('texts')).jobs, { ready: 1 })
   })
 })

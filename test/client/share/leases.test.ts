@@ -3,6 +3,7 @@
 import { once } from 'node:events'
 import t from 'tap'
 import { type Client, PostponeRecord, RejectRecord, type ShareHandler } from '../../../client/client.ts'
+import { whole } from '../../support/whole.ts'
 import { simulated } from '../simulated.ts'
 import { configure, fail, fragile, work } from './work.ts'
 
@@ -118,7 +119,7 @@ t.test('a job that crashes its workers is the only dead letter, whoever writes t
       t.same([crashes, letters.length], [5, 1], `limit ${limit}`)
       t.match(
         letters.map((letter) => headerOf(letter, 'message')),
-        [/workers have crashed .* while it ran alone/],
+        whole([/workers have crashed .* while it ran alone/]),
       )
     })
   }
@@ -136,7 +137,7 @@ t.test('a crash uses no attempt, and with deadLetter a limit of three gives thre
     await until(() => results.length === 3)
     t.same(results, ['0#2 released', '0#3 released', '0#4 rejected'])
     t.equal((await cluster.records('dead')).length, 1)
-    t.match(await client.admin().jobCounts('g'), { deadLetterTopic: 'dead', topics: [{ failed: 1 }] })
+    t.match(await client.admin().jobCounts('g'), whole({ deadLetterTopic: 'dead', topics: [{ failed: 1 }] }))
     await client.admin().resetOffsets('lograft.replays.dead', { topics: ['dead'], to: 'end' })
     t.match(await jobCounts(client), { failed: 0 }, 'a dead letter that is no longer pending')
   })
@@ -148,7 +149,7 @@ t.test('prefetched jobs that never start neither back off nor use a delivery', a
     await send(100)
     const { results } = work(client, ({ offset }) => offset === 40 && sleep('6s'))
     await until(() => results.length === 100)
-    t.match(results, Array(100).fill(/#1 accepted$/))
+    t.match(results, whole(Array(100).fill(/#1 accepted$/)))
   })
 })
 

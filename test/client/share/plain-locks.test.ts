@@ -8,6 +8,7 @@ import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
 import { ShareAcknowledge } from '../../../src/protocol/apis/share-acknowledge.ts'
 import { ShareFetch } from '../../../src/protocol/apis/share-fetch.ts'
 import { levelFeatureName } from '../../../src/protocol/apis/update-features.ts'
+import { whole } from '../../support/whole.ts'
 import { Interceptor } from '../interceptor.ts'
 import { simulated as simulatedLograft } from '../simulated.ts'
 import { configure, fail, work } from './work.ts'
@@ -46,7 +47,7 @@ t.test('the signal is aborted as soon as the broker is gone, and the record come
     t.match(signals[0]?.reason, { code: 'LOCK_LOST', cause: { code: 'NETWORK_EXCEPTION' } })
     await cluster.brokers[0]?.restart()
     await until(() => results.length === 2)
-    t.match(results, ['0#1 accepted LOCK_LOST', /accepted$/])
+    t.match(results, whole(['0#1 accepted LOCK_LOST', /accepted$/]))
   })
 })
 

@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto'
 import t from 'tap'
 import { RejectRecord, type ShareHandler } from '../../../client/client.ts'
 import { contentsOf } from '../../support/dead-letters.ts'
+import { whole } from '../../support/whole.ts'
 import { simulated } from '../simulated.ts'
 import { watch } from '../watch.ts'
 import { work } from './work.ts'
@@ -24,7 +25,7 @@ t.test('a member with one slow handler holds one record, although three brokers 
     const quick = work(connect(), () => {})
     await closed
     await until(() => quick.results.length === 8)
-    t.match([...slow.results, ...quick.results], Array(9).fill(/#1 accepted$/))
+    t.match([...slow.results, ...quick.results], whole(Array(9).fill(/#1 accepted$/)))
   })
 })
 
@@ -180,7 +181,7 @@ t.test('a batch that one member cannot decompress is logged and released, never 
     const { results } = work(client, () => {}, { expandedBytesMax: 100_000 })
     await until(() => results.length === 1 && logged.length === 5)
     t.same(results, ['1#1 accepted'])
-    t.match(logged, Array(5).fill(/offsets 0 to 0 of jobs-0 cannot be read and are released/))
+    t.match(logged, whole(Array(5).fill(/offsets 0 to 0 of jobs-0 cannot be read and are released/)))
   })
 })
 

@@ -3,6 +3,7 @@
 import t from 'tap'
 import { Client } from '../../../client/client.ts'
 import { startCluster } from '../../../src/testkit/embedded/embedded.ts'
+import { whole } from '../../support/whole.ts'
 import { simulated } from '../simulated.ts'
 import { valuesOf } from './carts.ts'
 
@@ -30,7 +31,7 @@ t.test('a user without Write reads, unless other names would delete its records'
     valuesOf(await reader.snapshots.consumer({ ...reading, name, allowUnheld, stopAtEnd: true }))
 
   t.strictSame(await read('report'), ['a', 'b'])
-  t.match(warnings.splice(0), [/report\/1 does not hold the log of jobs-0/])
+  t.match(warnings.splice(0), whole([/report\/1 does not hold the log of jobs-0/]))
   await (await admin.snapshots.consumer({ ...reading, name: 'billing' })).close()
   t.strictSame([await read('billing'), warnings], [['a', 'b'], []], 'a writer holds that name')
   const denied = { code: 'TOPIC_AUTHORIZATION_FAILED' }
@@ -59,10 +60,10 @@ for (const [cause, code] of [
       const open = (name: string) => client.snapshots.consumer({ ...reading, name })
       await using consumer = await open('waiting')
       await (await open('closed')).close()
-      t.match(logged, [/waiting.1 does not hold the log/, /closed.1 does not hold the log/])
+      t.match(logged, whole([/waiting.1 does not hold the log/, /closed.1 does not hold the log/]))
       await fault.undo()
       await sleep('1m')
-      t.match(await client.snapshots.series(topic), [{ name: 'waiting' }])
+      t.match(await client.snapshots.series(topic), whole([{ name: 'waiting' }]))
       await client.snapshots.save({ topic, partition: 0, name: 'other', offset: 3, content: '' })
       t.match(await consumer[Symbol.asyncIterator]().next(), { value: { offset: 0 } })
     }),

@@ -6,6 +6,7 @@ import { Client, type NewSnapshot } from '../../../client/client.ts'
 import { crc32c } from '../../../src/base/crc32c.ts'
 import { type ClusterOptions, startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 
 const topic = 'carts'
 const companion = `__snapshots.${topic}`
@@ -39,7 +40,7 @@ t.test('the slowest name holds the log, through a failover, until it is retired'
   await (await cluster.leader(companion, 0)).kill()
   await save('fast', 95)
   t.equal(await logStart(), 10)
-  t.match(await client.snapshots.list(topic), [{ offset: 50 }])
+  t.match(await client.snapshots.list(topic), whole([{ offset: 50 }]))
   await t.rejects(save('slow', 10), { code: 'DUPLICATE_RESOURCE' })
   await t.rejects(admin.retireSnapshots({ topic, name: 'slow', version: 1 }), /no other version/)
   await admin.retireSnapshots({ topic, name: 'default', allowLoss: true })
@@ -125,12 +126,16 @@ t.test('HTTP shows who holds the log and what a key has saved, and retires a nam
   ).close()
   const call = (path: string, method = 'GET') =>
     fetch(`${cluster.brokers[0]?.http}/api/topics/${topic}/${path}`, { method })
-  t.match(await (await call('retention')).json(), [
-    { outlook: { heldBy: 'snapshot name' }, holders: [{ name: 'sets', holdsFrom: 0, reason: 'history' }] },
-  ])
-  t.match(await (await call('snapshots/state?key=zoë')).json(), [
-    { name: 'sets', version: 1, offset: 100, state: [1] },
-  ])
+  t.match(
+    await (await call('retention')).json(),
+    whole([
+      { outlook: { heldBy: 'snapshot name' }, holders: [{ name: 'sets', holdsFrom: 0, reason: 'history' }] },
+    ]),
+  )
+  t.match(
+    await (await call('snapshots/state?key=zoë')).json(),
+    whole([{ name: 'sets', version: 1, offset: 100, state: [1] }]),
+  )
   for (const status of [204, 404])
     t.equal((await call('snapshots?name=sets&allowLoss=true', 'DELETE')).status, status)
 })

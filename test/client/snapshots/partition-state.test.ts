@@ -2,6 +2,7 @@
 import { text } from 'node:stream/consumers'
 import t from 'tap'
 import type { Consumer, ConsumerOptions, RestoredSnapshot } from '../../../client/client.ts'
+import { whole } from '../../support/whole.ts'
 import { append, carts, startLoading, valuesOf, withCarts } from './carts.ts'
 
 const readMembers = async ({ content }: RestoredSnapshot) => new Set((await text(content)).split(','))
@@ -16,7 +17,7 @@ t.test('a consumer whose state is still empty restores a newer snapshot, also on
     const consumer = await startLoading(client, state)
     await client.snapshots.save({ ...carts, offset, content: `s${offset}` })
     t.strictSame([await valuesOf(consumer), state], [tail, [`s${offset}`]])
-    t.match(consumer.positions, [{ position: 10 }])
+    t.match(consumer.positions, whole([{ position: 10 }]))
   }
 })
 

@@ -5,6 +5,7 @@ import t from 'tap'
 import type { Consumer } from '../../../client/client.ts'
 import { SimDisk } from '../../../src/testkit/world/sim-disk.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { append, carts, contentOf, logStart, snapshot, withCarts } from './carts.ts'
 
 t.test('a snapshot is saved, listed and restored', async (t) => {
@@ -170,7 +171,7 @@ t.test('snapshots share the life of their topic', async (t) => {
       [2, 1],
     ],
   )
-  t.match(await admin.listTopics(), [{ name: 'carts' }], 'their topic is internal')
+  t.match(await admin.listTopics(), whole([{ name: 'carts' }]), 'their topic is internal')
   await t.rejects(admin.deleteTopics(['__snapshots.carts']), { code: 'INVALID_TOPIC_EXCEPTION' })
   await admin.deleteTopics(['carts'])
   t.same(await admin.listTopics({ internal: true }), [])
@@ -197,13 +198,13 @@ t.test('a consumer restores the newest snapshots and goes on from there', async 
   }
   t.match(
     await read(await start()),
-    [{ length: 10 }, { length: 10 }],
+    whole([{ length: 10 }, { length: 10 }]),
     'without snapshots it reads everything',
   )
   await client.snapshots.save({ ...carts, offset: 8, content: 'eight' })
   const consumer = await start()
   t.same([...state], [[0, 'eight']])
-  t.match(await read(consumer), [[8, 9], { length: 10 }])
+  t.match(await read(consumer), whole([[8, 9], { length: 10 }]))
 
   const late = await start()
   await client.snapshots.save({ ...carts, offset: 9, content: 'nine' })

@@ -3,6 +3,7 @@
 import t from 'tap'
 import { avro } from '../../../client/avro/avro.ts'
 import { json, partitionOfKey, SchemaRegistry, type TableOptions } from '../../../client/client.ts'
+import { whole } from '../../support/whole.ts'
 import type { Stage } from '../simulated.ts'
 import { openStock, simulatedTests, topic } from './fixture.ts'
 
@@ -54,7 +55,7 @@ test('JSON keys with their properties in a different order cause the warning', a
   await table.put({ b: 1, a: 1 }, 2)
   t.strictSame(stage.logged, [])
   await table.put({ a: 1, b: 1 }, 3)
-  t.match(stage.logged, [/encode.*partitionOf/])
+  t.match(stage.logged, whole([/encode.*partitionOf/]))
 })
 
 test(
@@ -183,5 +184,5 @@ for (const saved of [0, 1])
     await before.refresh()
     await before.close()
     await send(1 - saved)
-    t.match((await openCounts()).failedKeys, [[1, { code: 'KEY_FAILED' }]])
+    t.match((await openCounts()).failedKeys, whole([[1, { code: 'KEY_FAILED' }]]))
   })

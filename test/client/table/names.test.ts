@@ -4,6 +4,7 @@ import { mock } from 'node:test'
 import t from 'tap'
 import { type Client, KafkaError, partitionOfKey } from '../../../client/client.ts'
 import { TableSeries } from '../../../client/table/table-series.ts'
+import { whole } from '../../support/whole.ts'
 import { openStock, simulatedTests, snapshotOf, topic } from './fixture.ts'
 
 const test = simulatedTests(t)
@@ -31,7 +32,7 @@ test('a table holds the log from its start, also without snapshots or with its h
   await add(client, { snapshot: sums })
   t.match(
     await client.snapshots.series(topic),
-    ['default', 'idle', 'audit', 'sums'].map((name) => ({ name })),
+    whole(['default', 'idle', 'audit', 'sums'].map((name) => ({ name }))),
   )
   for (const name of ['idle', 'default', 'audit']) {
     t.equal((await cluster.records(topic)).length, 2)
@@ -42,7 +43,7 @@ test('a table holds the log from its start, also without snapshots or with its h
     openStock(client, { snapshot: { name: 'late' } }),
     /only the snapshots sums\/1 contain them/,
   )
-  t.match(await client.snapshots.series(topic), [{ name: 'sums' }], 'a failed start leaves no hold')
+  t.match(await client.snapshots.series(topic), whole([{ name: 'sums' }]), 'a failed start leaves no hold')
 })
 
 test('a retirement that loses the history or a state needs allowLoss', async (t, { client, cluster }) => {
@@ -85,7 +86,7 @@ for (const name of ['sums', 'default'])
       await add(client, { snapshot: versionOf(1) }, 1)
       await cluster.clock.advance('25h')
     }
-    t.match(await client.snapshots.series(topic), [{ version: 1 }], 'the canary has been retired')
+    t.match(await client.snapshots.series(topic), whole([{ version: 1 }]), 'the canary has been retired')
     t.equal((await cluster.records(topic)).length, 10)
     t.match(logged.join(), /its events are kept, because version 2 has written some/)
     t.equal(await add(client, { snapshot: versionOf(3), evolve: withFee }), 859)

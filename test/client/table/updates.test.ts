@@ -2,6 +2,7 @@
 import t from 'tap'
 import { json } from '../../../client/client.ts'
 import { TableSeries } from '../../../client/table/table-series.ts'
+import { whole } from '../../support/whole.ts'
 import { failure } from '../failure.ts'
 import { openStock, simulatedTests, takeOne, topic } from './fixture.ts'
 import { plant } from './plant.ts'
@@ -385,7 +386,7 @@ test('an update needs no Fetch to apply the records before it, in order and once
   await far.refresh()
   t.strictSame([far.get('desk'), far.get('lamp')], [4, 3])
   await far.close()
-  t.match(await client.snapshots.list(topic), [{ offset: 6 }, { offset: 7 }])
+  t.match(await client.snapshots.list(topic), whole([{ offset: 6 }, { offset: 7 }]))
   t.strictSame([...(await openStock(client, options))], [...near])
 })
 

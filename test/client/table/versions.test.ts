@@ -4,6 +4,7 @@
 import { text } from 'node:stream/consumers'
 import t from 'tap'
 import { type Client, json, type Serde } from '../../../client/client.ts'
+import { whole } from '../../support/whole.ts'
 import { openStock, type StockOptions, simulatedTests, snapshotOf } from './fixture.ts'
 
 const test = simulatedTests(t)
@@ -52,7 +53,7 @@ for (const snapshot of [{}, { name: 'sums' }])
     t.match(logged.join(), /a key has failed because the event .* deploy version 2/)
     await old.close()
     t.strictSame(await client.snapshots.list(topic, { ...snapshot, version: 1 }), [])
-    t.match((await open(client, 1, { snapshot })).failedKeys, [['ada', failed]])
+    t.match((await open(client, 1, { snapshot })).failedKeys, whole([['ada', failed]]))
     t.equal((await open(client, 3, { snapshot })).get('ada'), -100)
     t.equal((await open(client, 1, { snapshot: { name: 'other' } })).get('ada'), 0)
   })
@@ -101,9 +102,12 @@ test('a changed evolve is noticed by a rare event, also after a restart', async 
   await open(client, 2, { snapshot: { ...options.snapshot, version: 2 } })
   t.strictSame(logged, [])
   t.equal((await open(client, 2, options)).get('ada'), 4851)
-  t.match(logged, [
-    /replayed, because evolve gives a different result for the event at offset 0 .* raise snapshot.version/,
-  ])
+  t.match(
+    logged,
+    whole([
+      /replayed, because evolve gives a different result for the event at offset 0 .* raise snapshot.version/,
+    ]),
+  )
 })
 
 test('a changed evolve fails once the events are deleted', async (t, { client, cluster }) => {

@@ -5,6 +5,7 @@ import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@
 import t, { type Test } from 'tap'
 import { type Client, json } from '../../../client/client.ts'
 import { startCluster } from '../../../src/testkit/embedded/embedded.ts'
+import { whole } from '../../support/whole.ts'
 import { readAll } from '../contract/context.ts'
 import { createClient } from '../create-client.ts'
 import { failure } from '../failure.ts'
@@ -38,10 +39,10 @@ async function start(t: Test) {
   return { cluster, client, producer: client.producer() }
 }
 
-const whole = { topics: ['orders'], from: 'beginning', stopAtEnd: true } as const
+const wholeTopic = { topics: ['orders'], from: 'beginning', stopAtEnd: true } as const
 const order = { topic: 'orders', key: '42', value: '"paid"' }
 const headerNames = async (client: Client) =>
-  (await readAll(client.consumer(whole))).map(({ headers }) => headers.map(({ key }) => key).join())
+  (await readAll(client.consumer(wholeTopic))).map(({ headers }) => headers.map(({ key }) => key).join())
 const idOf = (span?: { spanContext(): api.SpanContext }) => span?.spanContext().spanId ?? 'missing'
 
 t.test(
@@ -105,7 +106,7 @@ t.test('a send and its handler have the spans and metrics of the conventions', a
     'messaging.client.consumed.messages': [{ attributes: processing, value: 1 }],
     'messaging.process.duration': [{ attributes: processing, value: once }],
   })) {
-    t.match(await sdk.points(name), points, name)
+    t.match(await sdk.points(name), whole(points), name)
   }
 })
 
@@ -124,16 +125,19 @@ t.test('retries and the dead letter stay in the trace of their record', async (t
     }),
   )
   const parentSpanContext = { spanId: idOf(sdk.spans('send orders')[0]) }
-  t.match(sdk.spans('process orders'), [
-    { parentSpanContext, attributes: { 'error.type': 'RangeError' }, status: { message: 'at once' } },
-    {
-      parentSpanContext,
-      attributes: { 'error.type': '_OTHER' },
-      status: { message: 'later' },
-      events: [{ attributes: { 'exception.stacktrace': 'string: later' } }],
-    },
-  ])
-  t.match(sdk.spans('send bills'), [{ parentSpanContext }])
+  t.match(
+    sdk.spans('process orders'),
+    whole([
+      { parentSpanContext, attributes: { 'error.type': 'RangeError' }, status: { message: 'at once' } },
+      {
+        parentSpanContext,
+        attributes: { 'error.type': '_OTHER' },
+        status: { message: 'later' },
+        events: [{ attributes: { 'exception.stacktrace': 'string: later' } }],
+      },
+    ]),
+  )
+  t.match(sdk.spans('send bills'), whole([{ parentSpanContext }]))
 })
 
 t.test('the handler of a share consumer continues the trace', async (t) => {
@@ -147,9 +151,9 @@ t.test('the handler of a share consumer continues the trace', async (t) => {
   })
   await worker.run(() => void worker.close())
   const parentSpanContext = { spanId: idOf(sdk.spans('send orders')[0]) }
-  t.match(sdk.spans('process orders'), [{ parentSpanContext }])
+  t.match(sdk.spans('process orders'), whole([{ parentSpanContext }]))
   const attributes = { 'messaging.operation.type': 'settle', 'messaging.kafka.offset': 0 }
-  t.match(sdk.spans('accept orders'), [{ parentSpanContext, attributes, kind: api.SpanKind.CLIENT }])
+  t.match(sdk.spans('accept orders'), whole([{ parentSpanContext, attributes, kind: api.SpanKind.CLIENT }]))
 })
 
 t.test('polls and commits have spans and durations, with their errors', async (t) => {
@@ -178,23 +182,28 @@ t.test('polls and commits have spans and durations, with their errors', async (t
   const denied = { ...committing, 'error.type': 'GROUP_AUTHORIZATION_FAILED' }
   t.match(
     sdk.spans('poll orders'),
-    sdk.spans('send orders').map((sent) => ({
-      kind: api.SpanKind.CLIENT,
-      parentSpanContext: { spanId: job },
-      attributes: { ...polling, 'messaging.batch.message_count': 1 },
-      links: [{ context: { spanId: idOf(sent) } }],
-    })),
+    whole(
+      sdk.spans('send orders').map((sent) => ({
+        kind: api.SpanKind.CLIENT,
+        parentSpanContext: { spanId: job },
+        attributes: { ...polling, 'messaging.batch.message_count': 1 },
+        links: [{ context: { spanId: idOf(sent) } }],
+      })),
+    ),
   )
   const [manual, automatic] = sdk.spans('commit orders')
   t.match(manual, { parentSpanContext: { spanId: job }, attributes: denied })
   t.match(automatic, { attributes: { ...committing, 'messaging.kafka.offset': 2 } })
   t.equal(automatic?.parentSpanContext, undefined)
-  t.match(sdk.spans('poll'), [{ status: { code: api.SpanStatusCode.ERROR } }])
-  t.match((await sdk.points('messaging.client.operation.duration'))?.slice(1, 4), [
-    { attributes: polling, value: { count: 2 } },
-    { attributes: denied, value: { count: 1 } },
-    { attributes: committing, value: { count: 1 } },
-  ])
+  t.match(sdk.spans('poll'), whole([{ status: { code: api.SpanStatusCode.ERROR } }]))
+  t.match(
+    (await sdk.points('messaging.client.operation.duration'))?.slice(1, 4),
+    whole([
+      { attributes: polling, value: { count: 2 } },
+      { attributes: denied, value: { count: 1 } },
+      { attributes: committing, value: { count: 1 } },
+    ]),
+  )
 })
 
 t.test('a batch of transform links its records, and is the parent of what it sends', async (t) => {
@@ -210,8 +219,8 @@ t.test('a batch of transform links its records, and is the parent of what it sen
     batch?.links.map(({ context }) => context.spanId),
     sdk.spans('send orders').map(idOf),
   )
-  t.match(sdk.spans('send bills'), [{ parentSpanContext: { spanId: idOf(batch) } }])
-  t.match(sdk.spans('commit orders'), [{ attributes: { 'messaging.kafka.offset': 2 } }])
+  t.match(sdk.spans('send bills'), whole([{ parentSpanContext: { spanId: idOf(batch) } }]))
+  t.match(sdk.spans('commit orders'), whole([{ attributes: { 'messaging.kafka.offset': 2 } }]))
 })
 
 t.test(
@@ -226,7 +235,7 @@ t.test(
     }
     await producer.append(append)
     await failure(producer.append(append))
-    const consumer = client.consumer(whole)
+    const consumer = client.consumer(wholeTopic)
     for await (const record of consumer) t.equal(await consumer.trace(record, async () => 'result'), 'result')
     const [sent, conflict] = sdk.spans('send orders')
     t.equal(conflict?.attributes['error.type'], 'OFFSET_CONFLICT')
@@ -234,7 +243,7 @@ t.test(
       sdk.spans('process orders').map((span) => span.parentSpanContext?.spanId),
       [idOf(sent), idOf(sent)],
     )
-    t.match(await sdk.points('messaging.client.consumed.messages'), [{ value: 2 }])
+    t.match(await sdk.points('messaging.client.consumed.messages'), whole([{ value: 2 }]))
   },
 )
 
@@ -254,6 +263,6 @@ t.test(
     })
     t.strictSame([await headerNames(client), sdk.spans('send orders')], [[''], []])
     await client.snapshots.save({ topic: 'orders', partition: 0, offset: 1, content: 'state' })
-    t.match(await client.snapshots.list('orders'), [{ offset: 1, sizeBytes: 5 }])
+    t.match(await client.snapshots.list('orders'), whole([{ offset: 1, sizeBytes: 5 }]))
   },
 )

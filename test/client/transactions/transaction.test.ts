@@ -14,6 +14,7 @@ import { InitProducerId } from '../../../src/protocol/apis/init-producer-id.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
 import { TxnOffsetCommit } from '../../../src/protocol/apis/txn-offset-commit.ts'
 import { baseSequence, isTransactional, producerEpoch } from '../../../src/records/batch.ts'
+import { whole } from '../../support/whole.ts'
 import { fixture, values } from '../producer/fixture.ts'
 import { hangUp, stall } from '../scripted-broker.ts'
 
@@ -294,7 +295,7 @@ t.test('in the first protocol a repeated commit is followed by a new epoch', asy
   let calls = 0
   broker.on(EndTxn, ({ committed }) => (++calls === 1 ? hangUp : end(committed)))
   for (const value of ['a', 'b']) await producer.transaction((transaction) => transaction.send(order(value)))
-  t.match(batches, [{ epoch: 0 }, { epoch: 1 }])
+  t.match(batches, whole([{ epoch: 0 }, { epoch: 1 }]))
 })
 
 t.test('a closed producer aborts its transaction', async (t) => {
@@ -347,10 +348,13 @@ t.test(
     await aborted.abort()
     const send = () => producer.transaction((transaction) => transaction.send(order('b')))
     await send()
-    t.match(batches, [
-      { epoch: 0, sequence: 0 },
-      { epoch: 0, sequence: 1 },
-    ])
+    t.match(
+      batches,
+      whole([
+        { epoch: 0, sequence: 0 },
+        { epoch: 0, sequence: 1 },
+      ]),
+    )
     broker.on(Produce, (request) => broker.refuse(request, 'UNKNOWN_SERVER_ERROR'))
     await t.rejects(send(), { code: 'UNKNOWN_SERVER_ERROR' })
     await t.rejects(send(), { code: 'PRODUCER_FENCED' })

@@ -2,6 +2,7 @@
 /** Records that still wait for their serde when the client or the producer is closed. */
 import t from 'tap'
 import { type Serde, string } from '../../../client/client.ts'
+import { whole } from '../../support/whole.ts'
 import { failure } from '../failure.ts'
 import { type Stage, simulated } from '../simulated.ts'
 
@@ -21,7 +22,7 @@ t.test('closing the client stores them, also those of its last handler', async (
       await stage.sleep('15s')
       sent.push(producer.send('out', 'meanwhile'))
     })
-    t.match(await Promise.all(sent), [{ offset: 0 }, { offset: 1 }])
+    t.match(await Promise.all(sent), whole([{ offset: 0 }, { offset: 1 }]))
   })
 })
 

@@ -4,6 +4,7 @@ import t from 'tap'
 import { RegistryFailed, SerdeFailed, SerdeUnavailable } from '../../../client/base/errors.ts'
 import { bytes, Client, json, nullable, type Serde, string } from '../../../client/client.ts'
 import { bootstrap } from '../../support/process-cluster.ts'
+import { whole } from '../../support/whole.ts'
 import { failure } from '../failure.ts'
 
 const address = await bootstrap(t)
@@ -172,7 +173,7 @@ t.test('a record whose onDeserializationError throws comes again', async (t) => 
   }
   const consumer = numbers(topic).consumer({ topics: [topic], ...read, onDeserializationError })
   await t.rejects(all(consumer), /cannot put it aside/)
-  t.match(await all(consumer), [{ value: 2 }])
+  t.match(await all(consumer), whole([{ value: 2 }]))
   t.equal(calls, 2)
 })
 
@@ -212,9 +213,10 @@ t.test('sendAll sends all records in order, or none', async (t) => {
     [...first, second].map(({ offset }) => offset),
     [0, 1, 2],
   )
-  t.match(await producer.append({ topic, partition: 0, expectedOffset: 3, records: [{ value: 'd' }] }), [
-    { offset: 3 },
-  ])
+  t.match(
+    await producer.append({ topic, partition: 0, expectedOffset: 3, records: [{ value: 'd' }] }),
+    whole([{ offset: 3 }]),
+  )
 })
 
 t.test('transform has types on both sides, and waits for a serde that is unavailable', async (t) => {
@@ -243,7 +245,7 @@ t.test('transform has types on both sides, and waits for a serde that is unavail
     results.map(({ value }) => value),
     [2, 4],
   )
-  t.match(await client.admin().committedOffsets(topic), [{ offset: 2 }])
+  t.match(await client.admin().committedOffsets(topic), whole([{ offset: 2 }]))
 })
 
 t.test('a transaction without a function is aborted by a record that cannot be serialized', async (t) => {
@@ -290,5 +292,8 @@ t.test('send refuses an unknown option, and takes a consumed record as its optio
   await producer.send(topic, 'a', { key: 'k' })
   for await (const record of typed.consumer({ topics: [topic], ...read }))
     await producer.send(copies, 'b', record)
-  t.match(await all(typed.consumer({ topics: [copies], ...read })), [{ key: Buffer.from('k'), value: 'b' }])
+  t.match(
+    await all(typed.consumer({ topics: [copies], ...read })),
+    whole([{ key: Buffer.from('k'), value: 'b' }]),
+  )
 })

@@ -1,6 +1,7 @@
 import t from 'tap'
 import { DescribeCluster } from '../../../src/protocol/apis/describe-cluster.ts'
 import { Metadata } from '../../../src/protocol/apis/metadata.ts'
+import { whole } from '../../support/whole.ts'
 import { startCluster } from '../cluster-fixture.ts'
 import { outcome, startNode } from '../node-fixture.ts'
 
@@ -10,7 +11,10 @@ t.test('DescribeCluster names the brokers, and rejects other types of endpoints'
   const ask = (endpointType: number) =>
     node.ask(DescribeCluster, { includeClusterAuthorizedOperations: true, endpointType })
   const { clusterId } = node.broker
-  t.match(await ask(1), { errorCode: 0, clusterId, controllerId: 1, brokers: [{ brokerId: 1, port: 9092 }] })
+  t.match(
+    await ask(1),
+    whole({ errorCode: 0, clusterId, controllerId: 1, brokers: [{ brokerId: 1, port: 9092 }] }),
+  )
   t.equal(outcome('', await ask(2)), ': MISMATCHED_ENDPOINT_TYPE')
   t.equal(outcome('', await ask(3)), ': UNSUPPORTED_ENDPOINT_TYPE')
 })

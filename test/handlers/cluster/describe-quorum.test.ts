@@ -1,6 +1,7 @@
 import t from 'tap'
 import { errorName } from '../../../src/base/error-codes.ts'
 import { DescribeQuorum } from '../../../src/protocol/apis/describe-quorum.ts'
+import { whole } from '../../support/whole.ts'
 import { diskOf, startCluster } from '../cluster-fixture.ts'
 
 t.test('DescribeQuorum', async (t) => {
@@ -61,10 +62,13 @@ t.test('DescribeQuorum', async (t) => {
   )
   for (const version of [0, 1]) {
     const [row] = (await ask([[clusterLog, [0]]], version)).topics[0]?.partitions ?? []
-    t.match(row, {
-      leaderId: 2,
-      currentVoters: [{ replicaId: 2, lastFetchTimestamp: version === 0 ? -1 : 12 }, {}],
-    })
+    t.match(
+      row,
+      whole({
+        leaderId: 2,
+        currentVoters: [{ replicaId: 2, lastFetchTimestamp: version === 0 ? -1 : 12 }, {}],
+      }),
+    )
   }
   t.strictSame(
     // Kafka rejects the whole request when it names another partition.

@@ -2,6 +2,7 @@ import t from 'tap'
 import { errorCode } from '../../../src/base/error-codes.ts'
 import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
 import { UpdateFeatures } from '../../../src/protocol/apis/update-features.ts'
+import { whole } from '../../support/whole.ts'
 import { startHandlers } from '../fixture.ts'
 
 const names = { clientSoftwareName: 'client', clientSoftwareVersion: '1' }
@@ -48,10 +49,13 @@ t.test(
   'UpdateFeatures finalizes lograft.version and accepts the current level of other features',
   async (t) => {
     const { update, finalized } = startAtLevel(9)
-    t.match(await update(1, [['transaction.version', 2]]), {
-      errorCode: 0,
-      results: [{ feature: 'transaction.version', errorCode: 0 }],
-    })
+    t.match(
+      await update(1, [['transaction.version', 2]]),
+      whole({
+        errorCode: 0,
+        results: [{ feature: 'transaction.version', errorCode: 0 }],
+      }),
+    )
     t.strictSame(finalized, [])
     t.match(await update(2, [['lograft.version', 10]], true), { errorCode: 0, errorMessage: null })
     t.match(await update(0, [['lograft.version', 10]]), { errorCode: 0 })

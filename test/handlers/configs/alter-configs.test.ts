@@ -2,6 +2,7 @@ import t from 'tap'
 import { AlterConfigs } from '../../../src/protocol/apis/alter-configs.ts'
 import { DescribeConfigs } from '../../../src/protocol/apis/describe-configs.ts'
 import { IncrementalAlterConfigs } from '../../../src/protocol/apis/incremental-alter-configs.ts'
+import { whole } from '../../support/whole.ts'
 import { brokerType, outcome, startNode, topicType } from '../node-fixture.ts'
 
 const { node } = await startNode(t)
@@ -75,7 +76,7 @@ t.test('AlterConfigs and IncrementalAlterConfigs', async (t) => {
     includeSynonyms: false,
     includeDocumentation: false,
   })
-  t.match(results[0]?.configs, [{ value: '5000' }], 'all of it was a dry run')
+  t.match(results[0]?.configs, whole([{ value: '5000' }]), 'all of it was a dry run')
 })
 
 t.test('kafka-reassign-partitions may set its throttles', async (t) => {
@@ -115,7 +116,7 @@ t.test(
     ]) {
       const resources = [{ resourceType: brokerType, resourceName: '1', configs }]
       const { responses } = await node.ask(IncrementalAlterConfigs, { resources, validateOnly: false })
-      t.match(responses, [{ errorCode: 0 }])
+      t.match(responses, whole([{ errorCode: 0 }]))
       const { results } = await node.ask(DescribeConfigs, {
         resources: [{ resourceType: brokerType, resourceName: '1', configurationKeys: names }],
       })

@@ -5,6 +5,7 @@ import { Client } from '../../../client/client.ts'
 import { onGroup, onTopic } from '../../../src/protocol/acl.ts'
 import { AlterConfigs } from '../../../src/protocol/apis/alter-configs.ts'
 import { passwordOf, SecuredBrokers } from '../../services/http/access/secured.ts'
+import { whole } from '../../support/whole.ts'
 
 const topicConfig = 'errors.deadletterqueue.topic.name'
 const copyConfig = 'errors.deadletterqueue.copy.record.enable'
@@ -54,7 +55,7 @@ t.test('a queue is protected before and after its creation, also from AlterConfi
     )
     return responses.map(({ errorMessage }) => errorMessage)
   }
-  t.match(await replace('dlq.mine'), [/need Read/])
+  t.match(await replace('dlq.mine'), whole([/need Read/]))
   t.strictSame(await replace('dlq.secrets'), [null], 'an unchanged target needs nothing')
 })
 
@@ -80,7 +81,7 @@ t.test('stopping dead letters needs Read or Delete on the jobs, which would then
     (cluster) => cluster.request('any', AlterConfigs, { resources, validateOnly: false }),
     'test',
   )
-  t.match(responses, [{ errorMessage: /need Read/ }])
+  t.match(responses, whole([{ errorMessage: /need Read/ }]))
   await t.resolves(alter('payments', { 'share.delivery.count.limit': '3' }))
 
   await secured.allow('alice', [

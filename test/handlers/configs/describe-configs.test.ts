@@ -2,6 +2,7 @@ import t from 'tap'
 import { topicSettingDefaults } from '../../../src/config/table.ts'
 import { DescribeConfigs } from '../../../src/protocol/apis/describe-configs.ts'
 import { DescribeLogDirs } from '../../../src/protocol/apis/describe-log-dirs.ts'
+import { whole } from '../../support/whole.ts'
 import { brokerType, outcome, startNode, topicType } from '../node-fixture.ts'
 
 const { node } = await startNode(t)
@@ -49,27 +50,33 @@ t.test('DescribeConfigs', async (t) => {
     includeSynonyms: true,
     includeDocumentation: false,
   })
-  t.match(results[0]?.configs, [
-    {
-      name: 'retention.ms',
-      value: '5000',
-      configSource: 1,
-      readOnly: false,
-      configType: 5,
-      documentation: null,
-      synonyms: [
-        { name: 'retention.ms', value: '5000', source: 1 },
-        { name: 'log.retention.ms', value: '604800000', source: 5 },
-      ],
-    },
-  ])
+  t.match(
+    results[0]?.configs,
+    whole([
+      {
+        name: 'retention.ms',
+        value: '5000',
+        configSource: 1,
+        readOnly: false,
+        configType: 5,
+        documentation: null,
+        synonyms: [
+          { name: 'retention.ms', value: '5000', source: 1 },
+          { name: 'log.retention.ms', value: '604800000', source: 5 },
+        ],
+      },
+    ]),
+  )
 })
 
 t.test("a broker's addresses are among its settings, as in Kafka", async (t) => {
   const { results } = await node.ask(DescribeConfigs, {
     resources: [{ resourceType: brokerType, resourceName: '1', configurationKeys: ['advertised.listeners'] }],
   })
-  t.match(results[0]?.configs, [{ value: /^PLAINTEXT:\/\/[^:]+:\d+$/, readOnly: true, configSource: 4 }])
+  t.match(
+    results[0]?.configs,
+    whole([{ value: /^PLAINTEXT:\/\/[^:]+:\d+$/, readOnly: true, configSource: 4 }]),
+  )
 })
 
 t.test('a broker describes its id, its data directory and its roles', async (t) => {

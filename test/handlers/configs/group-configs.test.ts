@@ -4,6 +4,7 @@ import { Settings } from '../../../src/config/settings.ts'
 import { DescribeConfigs } from '../../../src/protocol/apis/describe-configs.ts'
 import { ListConfigResources } from '../../../src/protocol/apis/list-config-resources.ts'
 import { Node } from '../../support/node.ts'
+import { whole } from '../../support/whole.ts'
 import { alterGroup, groupType } from './group-configs.ts'
 
 async function describe(node: Node, groupId: string, name: string) {
@@ -25,11 +26,14 @@ t.test('a group config overrides the broker default, survives a restart, and can
   t.match(await describe(node, 'g', name), { value: '20000', configSource: 4 })
   t.match(await alterGroup(node, 'g', { [name]: ' +45000 ' }), { error: 'NONE' })
   await node.restart()
-  t.match(await describe(node, 'g', name), {
-    value: '45000',
-    configSource: 8,
-    synonyms: [{ name }, { name: `group.${name}`, value: '20000' }, { value: '30000' }],
-  })
+  t.match(
+    await describe(node, 'g', name),
+    whole({
+      value: '45000',
+      configSource: 8,
+      synonyms: [{ name }, { name: `group.${name}`, value: '20000' }, { value: '30000' }],
+    }),
+  )
   t.match(await describe(node, 'other', name), { value: '20000' })
   t.same(await listed(node), ['g'])
   await alterGroup(node, 'g', { [name]: null })

@@ -5,6 +5,7 @@ import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
 import { CreatePartitions } from '../../../src/protocol/apis/create-partitions.ts'
 import { IncrementalAlterConfigs } from '../../../src/protocol/apis/incremental-alter-configs.ts'
 import { Node } from '../../support/node.ts'
+import { whole } from '../../support/whole.ts'
 import { type Configs, KafkaTools, topicNamed, valuesOf } from './kafka-tools.ts'
 
 const node = await Node.start(t, { settings: { 'log.retention.ms': 3000 } })
@@ -81,7 +82,7 @@ t.test("Kafbat's form edits a queue, which stays one, and the broker warns once"
   t.equal(await tools.kafbatEdit(topic, edit), 'NONE')
   t.has(await tools.own(topic), { ...queue, ...edit })
   const warnings = node.events.filter((one) => one.event === 'topic.configs.kept' && one.topic === topic)
-  t.match(warnings, [{ configs: ['lograft.queue'], message: /lograft topic alter/ }])
+  t.match(warnings, whole([{ configs: ['lograft.queue'], message: /lograft topic alter/ }]))
 })
 
 t.test('a policy or limit that ignores snapshots is refused, and the refusal names the way', async (t) => {
@@ -116,7 +117,7 @@ t.test('a list operation shows no knowledge of snapshots, and may leave the poli
   ]
   const request = { resources: [{ ...topicNamed(topic), configs }], validateOnly: false }
   const { responses } = await node.ask(IncrementalAlterConfigs, request)
-  t.match(responses, [{ errorMessage: /retention.ms=1000 may delete/ }])
+  t.match(responses, whole([{ errorMessage: /retention.ms=1000 may delete/ }]))
   t.equal(await tools.change(topicNamed(topic), { 'cleanup.policy': 'delete' }, append), 'NONE')
   t.strictSame(await tools.own(topic), limited)
 })
@@ -166,7 +167,7 @@ t.test("a queue's group keeps its dead letters and backoff, unlike another share
   }
   t.match(
     node.events.filter(({ event }) => event === 'group.configs.kept'),
-    [{ message: /lograft group config/ }],
+    whole([{ message: /lograft group config/ }]),
   )
 })
 
@@ -213,13 +214,13 @@ t.test("Kafka's tools neither list nor change the recorded number of partitions"
   await tools.terraformApply(name, declared)
   await tools.change(topicNamed(name), { [initial]: null })
   t.match(await tools.change(topicNamed(name), { [initial]: '0' }), /is read-only/)
-  t.match(await tools.describe(topicNamed(name), [initial]), [{ value: '2', readOnly: true }])
+  t.match(await tools.describe(topicNamed(name), [initial]), whole([{ value: '2', readOnly: true }]))
   for (const version of ['0.9.0', '0.10.0'])
     t.strictSame(await (await lograftClient(version)).own(name), { ...declared, [initial]: '2' })
   const warnings = () => node.events.filter((one) => one.event === 'config.ignored' && one.topic === name)
   t.strictSame(warnings(), [])
   t.equal(await tools.terraformApply(name, { ...declared, [initial]: '2' }), 'NONE')
-  t.match(warnings(), [{ message: /remove it from the tool's declaration/ }])
+  t.match(warnings(), whole([{ message: /remove it from the tool's declaration/ }]))
   await tools.kafbatRecreate(name, topicId)
-  t.match(await tools.describe(topicNamed(name), [initial]), [{ value: '0' }])
+  t.match(await tools.describe(topicNamed(name), [initial]), whole([{ value: '0' }]))
 })

@@ -1,6 +1,7 @@
 import t from 'tap'
 import { errorCode } from '../../../src/base/error-codes.ts'
 import { ListConfigResources } from '../../../src/protocol/apis/list-config-resources.ts'
+import { whole } from '../../support/whole.ts'
 import { startHandlers } from '../fixture.ts'
 
 t.test('ListConfigResources lists topics, brokers and their loggers', async (t) => {
@@ -15,5 +16,9 @@ t.test('ListConfigResources lists topics, brokers and their loggers', async (t) 
   t.match(await ask(ListConfigResources, 1, { resourceTypes: [3] }), {
     errorCode: errorCode('UNSUPPORTED_VERSION'),
   })
-  t.match(await ask(ListConfigResources, 0, {}), { errorCode: 0, configResources: [] }, 'client metrics')
+  t.match(
+    await ask(ListConfigResources, 0, {}),
+    whole({ errorCode: 0, configResources: [] }),
+    'client metrics',
+  )
 })

@@ -10,6 +10,7 @@ import { CreateTopics } from '../../../src/protocol/apis/create-topics.ts'
 import fc from '../../support/fast-check.ts'
 import { isLongRun } from '../../support/long-run.ts'
 import { Node } from '../../support/node.ts'
+import { whole } from '../../support/whole.ts'
 import { brokerType } from '../node-fixture.ts'
 import { type Configs, KafkaTools, type Resource, topicNamed, valuesOf } from './kafka-tools.ts'
 
@@ -146,5 +147,5 @@ t.test('a single broker accepts the default replication factor that it describes
     configs: [],
   }
   const { topics } = await node.ask(CreateTopics, { topics: [topic], timeoutMs: 1000, validateOnly: false })
-  t.match(topics, [{ errorCode: 0, replicationFactor: 1 }])
+  t.match(topics, whole([{ errorCode: 0, replicationFactor: 1 }]))
 })

@@ -4,6 +4,7 @@ import { DeleteGroups } from '../../../src/protocol/apis/delete-groups.ts'
 import { DescribeGroups } from '../../../src/protocol/apis/describe-groups.ts'
 import { LeaveGroup } from '../../../src/protocol/apis/leave-group.ts'
 import { ListGroups } from '../../../src/protocol/apis/list-groups.ts'
+import { whole } from '../../support/whole.ts'
 import { stableMember, startGroups, versionsOf } from '../groups-fixture.ts'
 
 t.test('DescribeGroups, ListGroups and DeleteGroups in every version', async (t) => {
@@ -14,31 +15,34 @@ t.test('DescribeGroups, ListGroups and DeleteGroups in every version', async (t)
       groups: ['g', 'none'],
       ...(version >= 3 ? { includeAuthorizedOperations: true } : {}),
     })
-    t.match(described, [
-      {
-        errorCode: 0,
-        groupState: 'Stable',
-        protocolType: 'consumer',
-        protocolData: 'range',
-        members: [
-          {
-            memberId,
-            groupInstanceId: version >= 4 ? 'i' : null,
-            clientHost: '/127.0.0.1',
-            memberMetadata: Buffer.from('topics'),
-            memberAssignment: Buffer.from('mine'),
-          },
-        ],
-        authorizedOperations: version >= 3 ? 3400 : -2147483648,
-      },
-      {
-        errorCode: version >= 6 ? errorCode('GROUP_ID_NOT_FOUND') : 0,
-        errorMessage: version >= 6 ? 'Group none not found.' : null,
-        groupId: 'none',
-        groupState: 'Dead',
-        members: [],
-      },
-    ])
+    t.match(
+      described,
+      whole([
+        {
+          errorCode: 0,
+          groupState: 'Stable',
+          protocolType: 'consumer',
+          protocolData: 'range',
+          members: [
+            {
+              memberId,
+              groupInstanceId: version >= 4 ? 'i' : null,
+              clientHost: '/127.0.0.1',
+              memberMetadata: Buffer.from('topics'),
+              memberAssignment: Buffer.from('mine'),
+            },
+          ],
+          authorizedOperations: version >= 3 ? 3400 : -2147483648,
+        },
+        {
+          errorCode: version >= 6 ? errorCode('GROUP_ID_NOT_FOUND') : 0,
+          errorMessage: version >= 6 ? 'Group none not found.' : null,
+          groupId: 'none',
+          groupState: 'Dead',
+          members: [],
+        },
+      ]),
+    )
   }
   for (const version of versionsOf(ListGroups)) {
     const groups = startGroups({}, { partitions: 3 })

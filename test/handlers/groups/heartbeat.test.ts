@@ -2,6 +2,7 @@ import t from 'tap'
 import { errorCode } from '../../../src/base/error-codes.ts'
 import { Heartbeat } from '../../../src/protocol/apis/heartbeat.ts'
 import { LeaveGroup } from '../../../src/protocol/apis/leave-group.ts'
+import { whole } from '../../support/whole.ts'
 import { stableMember, startGroups, versionsOf } from '../groups-fixture.ts'
 
 t.test('Heartbeat and LeaveGroup in every version', async (t) => {
@@ -36,11 +37,14 @@ t.test('Heartbeat and LeaveGroup in every version', async (t) => {
       t.equal(unknown.errorCode, errorCode('UNKNOWN_MEMBER_ID'))
       t.equal(left.errorCode, 0)
     } else {
-      t.match(unknown, {
-        errorCode: 0,
-        members: [{ memberId: 'nobody', errorCode: errorCode('UNKNOWN_MEMBER_ID') }],
-      })
-      t.match(left, { errorCode: 0, members: [{ memberId, groupInstanceId: null, errorCode: 0 }] })
+      t.match(
+        unknown,
+        whole({
+          errorCode: 0,
+          members: [{ memberId: 'nobody', errorCode: errorCode('UNKNOWN_MEMBER_ID') }],
+        }),
+      )
+      t.match(left, whole({ errorCode: 0, members: [{ memberId, groupInstanceId: null, errorCode: 0 }] }))
     }
     t.equal(groups.stages[0]?.phase(), 'Empty')
     t.match(groups.events.at(-1), { event: 'group.leave', memberId })

@@ -3,6 +3,7 @@ import { errorCode } from '../../../src/base/error-codes.ts'
 import { JoinGroup } from '../../../src/protocol/apis/join-group.ts'
 import { SyncGroup } from '../../../src/protocol/apis/sync-group.ts'
 import { encodeSubscription } from '../../../src/protocol/consumer-protocol.ts'
+import { whole } from '../../support/whole.ts'
 import { join, stableMember, startGroups, versionsOf } from '../groups-fixture.ts'
 
 t.test('JoinGroup and SyncGroup in every version', async (t) => {
@@ -18,14 +19,17 @@ t.test('JoinGroup and SyncGroup in every version', async (t) => {
     const joining = groups.ask(JoinGroup, version, join(version, memberId))
     groups.advance(3000)
     const joined = await joining
-    t.match(joined, {
-      errorCode: 0,
-      generationId: 1,
-      protocolName: 'range',
-      protocolType: version >= 7 ? 'consumer' : null,
-      leader: joined.memberId,
-      members: [{ memberId: joined.memberId, metadata: Buffer.from('topics') }],
-    })
+    t.match(
+      joined,
+      whole({
+        errorCode: 0,
+        generationId: 1,
+        protocolName: 'range',
+        protocolType: version >= 7 ? 'consumer' : null,
+        leader: joined.memberId,
+        members: [{ memberId: joined.memberId, metadata: Buffer.from('topics') }],
+      }),
+    )
     t.equal(
       groups.stages[0]?.state.live.get('g')?.members.get(joined.memberId)?.rebalanceTimeoutMs,
       version >= 1 ? 30_000 : 10_000,
@@ -54,12 +58,15 @@ t.test('refused joins and syncs can be encoded in every version', async (t) => {
     t.equal(before.errorCode, errorCode('COORDINATOR_NOT_AVAILABLE'), 'no topic of groups yet')
     await groups.ensure()
     const unknown = await groups.ask(JoinGroup, version, join(version, 'nobody'))
-    t.match(unknown, {
-      errorCode: errorCode('UNKNOWN_MEMBER_ID'),
-      memberId: 'nobody',
-      generationId: -1,
-      members: [],
-    })
+    t.match(
+      unknown,
+      whole({
+        errorCode: errorCode('UNKNOWN_MEMBER_ID'),
+        memberId: 'nobody',
+        generationId: -1,
+        members: [],
+      }),
+    )
     const unnamed = await groups.ask(JoinGroup, version, join(version, '', { groupId: '' }))
     t.equal(unnamed.errorCode, errorCode('INVALID_GROUP_ID'))
     const short = await groups.ask(JoinGroup, version, join(version, '', { sessionTimeoutMs: 1 }))

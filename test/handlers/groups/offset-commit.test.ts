@@ -3,6 +3,7 @@ import { errorCode } from '../../../src/base/error-codes.ts'
 import { Refused } from '../../../src/base/errors.ts'
 import { OffsetCommit } from '../../../src/protocol/apis/offset-commit.ts'
 import { OffsetFetch } from '../../../src/protocol/apis/offset-fetch.ts'
+import { whole } from '../../support/whole.ts'
 import { stableMember, startGroups, versionsOf } from '../groups-fixture.ts'
 
 const topicIdsSince = 10
@@ -103,17 +104,18 @@ t.test('OffsetCommit and OffsetFetch in every version', async (t) => {
     if (version >= 5) t.equal(topicsOf(await fetch(asked))[0]?.partitions[1]?.committedLeaderEpoch, 5)
     if (version >= 2) {
       const all = topicsOf(await fetch(null))
-      t.match(all, [
-        { ...topicOf('events', version), partitions: [{ partitionIndex: 1, committedOffset: 42 }] },
-      ])
+      t.match(
+        all,
+        whole([{ ...topicOf('events', version), partitions: [{ partitionIndex: 1, committedOffset: 42 }] }]),
+      )
     }
     const [executor] = groups.executors
     if (executor !== undefined) executor.refused = new Refused('NOT_COORDINATOR')
     const refused = await fetch(asked)
     const moved = errorCode('NOT_COORDINATOR')
     if (version === 1) t.match(refused.topics[0]?.partitions[0], { committedOffset: -1, errorCode: moved })
-    else if (version < 8) t.match(refused, { errorCode: moved, topics: [] })
-    else t.match(refused.groups, [{ groupId: 'g', errorCode: moved }, { groupId: 'other' }])
+    else if (version < 8) t.match(refused, whole({ errorCode: moved, topics: [] }))
+    else t.match(refused.groups, whole([{ groupId: 'g', errorCode: moved }, { groupId: 'other' }]))
   }
 })
 

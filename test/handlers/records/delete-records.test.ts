@@ -3,6 +3,7 @@ import { errorCode } from '../../../src/base/error-codes.ts'
 import { Refused } from '../../../src/base/errors.ts'
 import { DeleteRecords } from '../../../src/protocol/apis/delete-records.ts'
 import { turns } from '../../server/world.ts'
+import { whole } from '../../support/whole.ts'
 import { batchOf, startHandlers } from '../fixture.ts'
 
 t.test('DeleteRecords', async (t) => {
@@ -71,6 +72,6 @@ t.test('the records of a compacted topic are deleted only if its policy says so'
     replicas[0].commit()
     const topics = [{ name: 'events', partitions: [{ partitionIndex: 0, offset: 1 }] }]
     const answer = await ask(DeleteRecords, 2, { topics, timeoutMs: 1000 })
-    t.match(answer?.topics[0]?.partitions, [{ errorCode: errorCode(code) }], policy)
+    t.match(answer?.topics[0]?.partitions, whole([{ errorCode: errorCode(code) }]), policy)
   }
 })

@@ -1,6 +1,7 @@
 import t from 'tap'
 import { errorCode, errorName } from '../../../src/base/error-codes.ts'
 import { DescribeProducers } from '../../../src/protocol/apis/describe-producers.ts'
+import { whole } from '../../support/whole.ts'
 import { startHandlers } from '../fixture.ts'
 
 t.test('DescribeProducers', async (t) => {
@@ -16,15 +17,24 @@ t.test('DescribeProducers', async (t) => {
     },
   ]
   const topics = [{ name: 'events', partitionIndexes: [0, 3] }]
-  t.match((await ask(DescribeProducers, 0, { topics }))?.topics[0]?.partitions, [
-    {
-      errorCode: 0,
-      activeProducers: [
-        { producerId: 7, producerEpoch: 1, lastSequence: 9, lastTimestamp: 1234, currentTxnStartOffset: -1 },
-      ],
-    },
-    { errorCode: errorCode('UNKNOWN_TOPIC_OR_PARTITION'), activeProducers: [] },
-  ])
+  t.match(
+    (await ask(DescribeProducers, 0, { topics }))?.topics[0]?.partitions,
+    whole([
+      {
+        errorCode: 0,
+        activeProducers: [
+          {
+            producerId: 7,
+            producerEpoch: 1,
+            lastSequence: 9,
+            lastTimestamp: 1234,
+            currentTxnStartOffset: -1,
+          },
+        ],
+      },
+      { errorCode: errorCode('UNKNOWN_TOPIC_OR_PARTITION'), activeProducers: [] },
+    ]),
+  )
 })
 
 t.test('a follower describes its producers too, but a closed or failed replica does not', async (t) => {

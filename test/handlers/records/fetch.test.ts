@@ -8,6 +8,7 @@ import * as batch from '../../../src/records/batch.ts'
 import { withoutRecords } from '../../../src/records/empty-batch.ts'
 import { batchPositions } from '../../../src/records/scan.ts'
 import { turns } from '../../server/world.ts'
+import { whole } from '../../support/whole.ts'
 import { batchOf, type HandlerFixture, startHandlers, topicId } from '../fixture.ts'
 
 type Asked = Partial<RequestInput<typeof Fetch>['topics'][number]['partitions'][number]>
@@ -56,7 +57,7 @@ t.test('a fetch returns whole batches from the one with the offset up to the hig
   fixture.replicas[0].commit(5)
   for (const version of [4, 6, 11, 12, 13, 16, 18]) {
     const answer = await fixture.ask(Fetch, version, request([{ fetchOffset: 3 }]))
-    t.match(rows(answer), [{ partitionIndex: 0, errorCode: 0, highWatermark: 5, lastStableOffset: 5 }])
+    t.match(rows(answer), whole([{ partitionIndex: 0, errorCode: 0, highWatermark: 5, lastStableOffset: 5 }]))
     t.same(recordsOf(answer), [second], `v${version}: the batch begins before the offset`)
     if (version >= 5) t.equal(rows(answer)[0]?.logStartOffset, 0)
     t.equal(answer?.sessionId, 0)
@@ -89,7 +90,7 @@ t.test('a fetch at the end waits until records are committed', async (t) => {
   await clock.advance(1)
   t.match(
     rows(empty.value),
-    [{ errorCode: 0 }, { errorCode: 0, highWatermark: 1 }],
+    whole([{ errorCode: 0 }, { errorCode: 0, highWatermark: 1 }]),
     'empty when the time is over',
   )
   t.same(recordsOf(empty.value), [Buffer.alloc(0), Buffer.alloc(0)], 'and never null')
@@ -198,13 +199,13 @@ t.test('a new leader that is not ready never responds OFFSET_OUT_OF_RANGE', asyn
   await turns()
   t.notOk(answer.isSettled, 'ready, and nothing new')
   await clock.advance(500)
-  t.match(rows(answer.value), [{ errorCode: 0, highWatermark: 2 }])
+  t.match(rows(answer.value), whole([{ errorCode: 0, highWatermark: 2 }]))
   replicas[0].isReady = false
   const unready = watch(ask(Fetch, 12, request([{ fetchOffset: 0 }])))
   await turns()
   t.notOk(unready.isSettled, 'nothing is served before')
   await clock.advance(500)
-  t.match(rows(unready.value), [{ errorCode: errorCode('NOT_LEADER_OR_FOLLOWER'), highWatermark: -1 }])
+  t.match(rows(unready.value), whole([{ errorCode: errorCode('NOT_LEADER_OR_FOLLOWER'), highWatermark: -1 }]))
 })
 
 t.test('a waiting fetch gets an error as soon as it cannot succeed any more', async (t) => {
@@ -220,7 +221,7 @@ t.test('a waiting fetch gets an error as soon as it cannot succeed any more', as
     await turns()
     happen(fixture)
     await turns()
-    t.match(rows(answer.value), [{ errorCode: code }, { errorCode: 0 }], name)
+    t.match(rows(answer.value), whole([{ errorCode: code }, { errorCode: 0 }]), name)
   }
   const fixture = startHandlers()
   const { ask, broker, clock } = fixture
@@ -232,7 +233,7 @@ t.test('a waiting fetch gets an error as soon as it cannot succeed any more', as
   t.same([gone.isSettled, gone.value, stays.isSettled], [true, undefined, false], 'its connection is gone')
   broker.purgatory.close()
   await turns()
-  t.match(rows(stays.value), [{ errorCode: 0 }], 'the broker stops')
+  t.match(rows(stays.value), whole([{ errorCode: 0 }]), 'the broker stops')
   t.equal(clock.pendingTimers, 0)
   t.ok(await ask(Fetch, 12, request([{}], { maxWaitMs: 60_000 })), 'nobody waits any more')
 })
@@ -256,29 +257,36 @@ t.test('an error of one partition ends the wait, and the others are returned as 
     ...request([{}]),
     topics: [{ ...request([{}]).topics[0], topic, topicId: id } as never],
   })
-  t.match(rows(await ask(Fetch, 12, topics('missing', topicId))), [
-    { errorCode: errorCode('UNKNOWN_TOPIC_OR_PARTITION') },
-  ])
-  t.match(rows(await ask(Fetch, 13, topics('events', zeroUuid))), [
-    { errorCode: errorCode('UNKNOWN_TOPIC_ID') },
-  ])
+  t.match(
+    rows(await ask(Fetch, 12, topics('missing', topicId))),
+    whole([{ errorCode: errorCode('UNKNOWN_TOPIC_OR_PARTITION') }]),
+  )
+  t.match(
+    rows(await ask(Fetch, 13, topics('events', zeroUuid))),
+    whole([{ errorCode: errorCode('UNKNOWN_TOPIC_ID') }]),
+  )
   replicas[0].resign(2, 9)
-  t.match(await ask(Fetch, 16, request([{}])), {
-    responses: [{ partitions: [{ errorCode: 6, currentLeader: { leaderId: 2, leaderEpoch: 9 } }] }],
-    nodeEndpoints: [{ nodeId: 2, host: 'two.example' }],
-  })
+  t.match(
+    await ask(Fetch, 16, request([{}])),
+    whole({
+      responses: [{ partitions: [{ errorCode: 6, currentLeader: { leaderId: 2, leaderEpoch: 9 } }] }],
+      nodeEndpoints: [{ nodeId: 2, host: 'two.example' }],
+    }),
+  )
   replicas[1].readFault = new Faulted('disk', 'read')
-  t.match(rows(await ask(Fetch, 12, request([{ partition: 1 }]))), [
-    { errorCode: errorCode('KAFKA_STORAGE_ERROR') },
-  ])
-  t.match(rows(await ask(Fetch, 5, request([{ partition: 1 }]))), [
-    { errorCode: errorCode('NOT_LEADER_OR_FOLLOWER') },
-  ])
-  t.match(fixture.events, [{ event: 'partition.read.failed', partition: 'events-1' }], 'told once')
+  t.match(
+    rows(await ask(Fetch, 12, request([{ partition: 1 }]))),
+    whole([{ errorCode: errorCode('KAFKA_STORAGE_ERROR') }]),
+  )
+  t.match(
+    rows(await ask(Fetch, 5, request([{ partition: 1 }]))),
+    whole([{ errorCode: errorCode('NOT_LEADER_OR_FOLLOWER') }]),
+  )
+  t.match(fixture.events, whole([{ event: 'partition.read.failed', partition: 'events-1' }]), 'told once')
   t.equal(fixture.events.length, 1)
   t.match(
     rows(await ask(Fetch, 12, request([{ partition: 1 }], { replicaId: 1 }))),
-    [{ errorCode: errorCode('TOPIC_AUTHORIZATION_FAILED') }],
+    whole([{ errorCode: errorCode('TOPIC_AUTHORIZATION_FAILED') }]),
     'nobody reads as a replica',
   )
 })
@@ -323,15 +331,18 @@ t.test('without cache slots sessions are declined, and clients continue with ful
     [5, 1],
     [0, 3],
   ] as const) {
-    t.match(await session(id, epoch), {
-      errorCode: errorCode('FETCH_SESSION_ID_NOT_FOUND'),
-      sessionId: 0,
-      responses: [],
-    })
+    t.match(
+      await session(id, epoch),
+      whole({
+        errorCode: errorCode('FETCH_SESSION_ID_NOT_FOUND'),
+        sessionId: 0,
+        responses: [],
+      }),
+    )
   }
   t.match(
     await ask(Fetch, 12, { ...request([]), topics: [] }),
-    { errorCode: 0, responses: [] },
+    whole({ errorCode: 0, responses: [] }),
     'nothing asked, no waiting',
   )
 })
@@ -360,7 +371,7 @@ t.test('a large response is read in parts, in several turns of the event loop', 
     fixture.replicas[0].readFault = new Faulted('disk', 'read')
   })
   const cut = await fixture.ask(Fetch, 12, request([large], { maxBytes: 8_000_000 }))
-  t.match(rows(cut), [{ errorCode: 0 }])
+  t.match(rows(cut), whole([{ errorCode: 0 }]))
   const sound = recordsOf(cut)[0]?.length ?? 0
   t.ok(sound >= 1_800_000 && sound < 6_000_000, `what was read before the disk failed: ${sound} bytes`)
 })

@@ -4,6 +4,7 @@ import * as batch from '../../../src/records/batch.ts'
 import { emptyBatch } from '../../../src/records/empty-batch.ts'
 import { BatchBuilder, type BatchOptions, type RecordContent } from '../../../src/records/records.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { clusterFor, kafkajsConsumer } from '../../testkit/embedded/fixture.ts'
 import { Side, topic } from '../../tools/migrate/records/fixture.ts'
 
@@ -70,7 +71,10 @@ t.test('a request with a malformed batch or impossible offsets appends nothing',
 t.test('a wrong max timestamp is repaired, so that a look-up by time finds the record', async (t) => {
   const { side } = await start(t)
   await side.import([changed(batchAt(4), (bytes) => putInt64(bytes, 35, -1))], 9)
-  t.match(await side.admin.listOffsets([{ topic, partition: 0, at: { timestamp: 500 } }]), [{ offset: 4 }])
+  t.match(
+    await side.admin.listOffsets([{ topic, partition: 0, at: { timestamp: 500 } }]),
+    whole([{ offset: 4 }]),
+  )
 })
 
 t.test('a share group gets the records between gaps, and a delayed one when it is due', async (t) => {

@@ -2,6 +2,7 @@ import t from 'tap'
 import { errorCode, errorName } from '../../../src/base/error-codes.ts'
 import { ListOffsets } from '../../../src/protocol/apis/list-offsets.ts'
 import { turns } from '../../server/world.ts'
+import { whole } from '../../support/whole.ts'
 import { batchOf, startHandlers } from '../fixture.ts'
 
 t.test('ListOffsets', async (t) => {
@@ -106,14 +107,17 @@ t.test('ListOffsets covers what was acknowledged with acks=1 and is not committe
   await turns()
   replica.propose(batchOf(['later'], { timestamp: 200 }))
   replica.commit(1)
-  t.match(await Promise.all(asked), [{ offset: 1 }, { offset: 0, timestamp: 100 }, { offset: 0 }])
+  t.match(await Promise.all(asked), whole([{ offset: 1 }, { offset: 0, timestamp: 100 }, { offset: 0 }]))
 
   const late = [7, 4].map((version) => list(-1, version))
   await turns()
   await clock.advance(5000)
   t.match(
     await Promise.all(late),
-    [{ errorCode: errorCode('OFFSET_NOT_AVAILABLE') }, { errorCode: errorCode('LEADER_NOT_AVAILABLE') }],
+    whole([
+      { errorCode: errorCode('OFFSET_NOT_AVAILABLE') },
+      { errorCode: errorCode('LEADER_NOT_AVAILABLE') },
+    ]),
     'bounded, and the client asks again',
   )
   const lost = list(-1)

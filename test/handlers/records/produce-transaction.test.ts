@@ -7,6 +7,7 @@ import { Produce } from '../../../src/protocol/apis/produce.ts'
 import * as batch from '../../../src/records/batch.ts'
 import { buildEndTransactionMarker } from '../../../src/records/end-transaction-marker.ts'
 import { turns } from '../../server/world.ts'
+import { whole } from '../../support/whole.ts'
 import { batchOf, startHandlers } from '../fixture.ts'
 
 function start() {
@@ -41,16 +42,19 @@ t.test('batches that are pipelined behind the first keep their order', async (t)
   const { replica, asked, answers, send, stored } = start()
   for (const sequence of [0, 1, 2]) send(sequence)
   await turns()
-  t.match(asked, [
-    {
-      transactionalId: 'tx',
-      producerId: 7,
-      producerEpoch: 1,
-      topic: 'events',
-      index: 0,
-      transactionVersion: 2,
-    },
-  ])
+  t.match(
+    asked,
+    whole([
+      {
+        transactionalId: 'tx',
+        producerId: 7,
+        producerEpoch: 1,
+        topic: 'events',
+        index: 0,
+        transactionVersion: 2,
+      },
+    ]),
+  )
   t.equal(asked.length, 1, 'one question for all')
   t.same(stored(), [])
   asked[0]?.answer()

@@ -4,6 +4,7 @@ import { Produce } from '../../../src/protocol/apis/produce.ts'
 import * as batch from '../../../src/records/batch.ts'
 import { BatchBuilder } from '../../../src/records/records.ts'
 import { turns } from '../../server/world.ts'
+import { whole } from '../../support/whole.ts'
 import { batchOf, startHandlers, topicId } from '../fixture.ts'
 
 function request(acks: number, partitions: Record<number, Buffer | null>, name = 'events') {
@@ -34,20 +35,23 @@ t.test('with acks=all the response leaves when every batch is committed', async 
   t.notOk(answer.isSettled, 'one of two')
   replicas[1].commit()
   await turns()
-  t.match(answer.value?.responses, [
-    {
-      name: 'events',
-      partitionResponses: [
-        { index: 0, errorCode: 0, baseOffset: 0, logAppendTimeMs: -1, logStartOffset: 0, recordErrors: [] },
-        { index: 1, errorCode: 0, baseOffset: 0 },
-      ],
-    },
-  ])
+  t.match(
+    answer.value?.responses,
+    whole([
+      {
+        name: 'events',
+        partitionResponses: [
+          { index: 0, errorCode: 0, baseOffset: 0, logAppendTimeMs: -1, logStartOffset: 0, recordErrors: [] },
+          { index: 1, errorCode: 0, baseOffset: 0 },
+        ],
+      },
+    ]),
+  )
   const next = watch(ask(Produce, 3, request(-1, { 0: batchOf(['d']) })))
   await turns()
   replicas[0].commit()
   await turns()
-  t.match(next.value?.responses[0]?.partitionResponses, [{ errorCode: 0, baseOffset: 2 }])
+  t.match(next.value?.responses[0]?.partitionResponses, whole([{ errorCode: 0, baseOffset: 2 }]))
 })
 
 t.test('since version 13 a request has the ids of topics', async (t) => {
@@ -56,11 +60,12 @@ t.test('since version 13 a request has the ids of topics', async (t) => {
     const topicData = [{ topicId: id, partitionData: [{ index: 0, records: [batchOf(['a'])] }] }]
     return (await ask(Produce, 13, { acks: 1, timeoutMs: 1500, topicData }))?.responses
   }
-  t.match(await produce(topicId), [{ topicId, partitionResponses: [{ errorCode: 0, baseOffset: 0 }] }])
+  t.match(await produce(topicId), whole([{ topicId, partitionResponses: [{ errorCode: 0, baseOffset: 0 }] }]))
   const missing = '33333333-3333-4333-8333-333333333333'
-  t.match(await produce(missing), [
-    { topicId: missing, partitionResponses: [{ errorCode: errorCode('UNKNOWN_TOPIC_ID') }] },
-  ])
+  t.match(
+    await produce(missing),
+    whole([{ topicId: missing, partitionResponses: [{ errorCode: errorCode('UNKNOWN_TOPIC_ID') }] }]),
+  )
   t.equal(replicas[0].end, 1)
 })
 
@@ -73,10 +78,13 @@ t.test('with acks=all a batch that is not committed in time gets REQUEST_TIMED_O
   await clock.advance(1499)
   t.notOk(answer.isSettled)
   await clock.advance(1)
-  t.match(answer.value?.responses[0]?.partitionResponses, [
-    { errorCode: errorCode('REQUEST_TIMED_OUT'), baseOffset: -1 },
-    { errorCode: 0, baseOffset: 0 },
-  ])
+  t.match(
+    answer.value?.responses[0]?.partitionResponses,
+    whole([
+      { errorCode: errorCode('REQUEST_TIMED_OUT'), baseOffset: -1 },
+      { errorCode: 0, baseOffset: 0 },
+    ]),
+  )
   replicas[0].commit()
   t.equal(clock.pendingTimers, 0)
 })
@@ -87,7 +95,10 @@ t.test('a batch for _schemas, which is appended after a wait, has the same timeo
   const response = watch(ask(Produce, 9, request(-1, { 0: batchOf(['a']) }, '_schemas')))
   await turns()
   await clock.advance(1500)
-  t.match(response.value?.responses[0]?.partitionResponses, [{ errorCode: errorCode('REQUEST_TIMED_OUT') }])
+  t.match(
+    response.value?.responses[0]?.partitionResponses,
+    whole([{ errorCode: errorCode('REQUEST_TIMED_OUT') }]),
+  )
 })
 
 t.test('with acks=all a lost leadership is an error that names the new leader', async (t) => {
@@ -96,23 +107,26 @@ t.test('with acks=all a lost leadership is an error that names the new leader', 
   await turns()
   replicas[0].resign(2, 7)
   await turns()
-  t.match(answer.value, {
-    responses: [
-      {
-        partitionResponses: [
-          {
-            errorCode: errorCode('NOT_LEADER_OR_FOLLOWER'),
-            baseOffset: -1,
-            currentLeader: { leaderId: 2, leaderEpoch: 7 },
-          },
-        ],
-      },
-    ],
-    nodeEndpoints: [{ nodeId: 2, host: 'two.example', port: 9092, rack: 'b' }],
-  })
+  t.match(
+    answer.value,
+    whole({
+      responses: [
+        {
+          partitionResponses: [
+            {
+              errorCode: errorCode('NOT_LEADER_OR_FOLLOWER'),
+              baseOffset: -1,
+              currentLeader: { leaderId: 2, leaderEpoch: 7 },
+            },
+          ],
+        },
+      ],
+      nodeEndpoints: [{ nodeId: 2, host: 'two.example', port: 9092, rack: 'b' }],
+    }),
+  )
   t.match(
     (await ask(Produce, 9, request(1, { 0: batchOf(['a']) })))?.responses[0]?.partitionResponses,
-    [{ errorCode: errorCode('NOT_LEADER_OR_FOLLOWER'), currentLeader: { leaderId: -1 } }],
+    whole([{ errorCode: errorCode('NOT_LEADER_OR_FOLLOWER'), currentLeader: { leaderId: -1 } }]),
     'old versions have no place for it',
   )
 })
@@ -120,13 +134,14 @@ t.test('with acks=all a lost leadership is an error that names the new leader', 
 t.test('with acks=1 the response waits for the log and not for the quorum', async (t) => {
   const { ask, replicas } = startHandlers()
   const answer = await ask(Produce, 9, request(1, { 0: batchOf(['a', 'b']) }))
-  t.match(answer?.responses[0]?.partitionResponses, [{ errorCode: 0, baseOffset: 0 }])
+  t.match(answer?.responses[0]?.partitionResponses, whole([{ errorCode: 0, baseOffset: 0 }]))
   t.equal(replicas[0].highWatermark, 0)
   const failing = ask(Produce, 9, request(1, { 0: batchOf(['c']) }))
   replicas[0].fail() // the log is written at the end of the turn
-  t.match((await failing)?.responses[0]?.partitionResponses, [
-    { errorCode: errorCode('KAFKA_STORAGE_ERROR') },
-  ])
+  t.match(
+    (await failing)?.responses[0]?.partitionResponses,
+    whole([{ errorCode: errorCode('KAFKA_STORAGE_ERROR') }]),
+  )
 })
 
 t.test('with acks=1 and acks=0 too many uncommitted bytes make the producer wait', async (t) => {
@@ -253,7 +268,10 @@ t.test('an error of one partition does not affect the others', async (t) => {
   t.match(
     (await ask(Produce, 9, request(5, { 0: batchOf(['a']), 1: batchOf(['b']) })))?.responses[0]
       ?.partitionResponses,
-    [{ errorCode: errorCode('INVALID_REQUIRED_ACKS') }, { errorCode: errorCode('INVALID_REQUIRED_ACKS') }],
+    whole([
+      { errorCode: errorCode('INVALID_REQUIRED_ACKS') },
+      { errorCode: errorCode('INVALID_REQUIRED_ACKS') },
+    ]),
   )
 })
 
@@ -263,15 +281,16 @@ t.test('batches have to obey the settings of the topic', async (t) => {
   })
   const sent = batchOf(['a'], { timestamp: 5 })
   const answer = await ask(Produce, 9, request(1, { 0: sent }))
-  t.match(answer?.responses[0]?.partitionResponses, [{ errorCode: 0, logAppendTimeMs: clock.now() }])
+  t.match(answer?.responses[0]?.partitionResponses, whole([{ errorCode: 0, logAppendTimeMs: clock.now() }]))
   const stored = replicas[0].batches[0] ?? Buffer.alloc(0)
   t.equal(batch.maxTimestamp(stored, 0), clock.now())
   t.equal(batch.timestampType(stored, 0), 'LogAppendTime')
   t.ok(batch.verifyCrc(stored, 0), 'the checksum is right again')
   const large = request(1, { 0: batchOf(['x'.repeat(500)]) })
-  t.match((await ask(Produce, 9, large))?.responses[0]?.partitionResponses, [
-    { errorCode: errorCode('MESSAGE_TOO_LARGE') },
-  ])
+  t.match(
+    (await ask(Produce, 9, large))?.responses[0]?.partitionResponses,
+    whole([{ errorCode: errorCode('MESSAGE_TOO_LARGE') }]),
+  )
   partitions[0].configure({
     ...partitions[0].settings,
     maxMessageBytes: 1000,
@@ -280,7 +299,7 @@ t.test('batches have to obey the settings of the topic', async (t) => {
   const later = await ask(Produce, 9, request(1, { 0: batchOf(['x'.repeat(500)]) }))
   t.match(
     later?.responses[0]?.partitionResponses,
-    [{ errorCode: 0, logAppendTimeMs: -1 }],
+    whole([{ errorCode: 0, logAppendTimeMs: -1 }]),
     'settings may change',
   )
 })
@@ -299,17 +318,24 @@ t.test('idempotent producers', async (t) => {
     replicas[0].commit()
     await turns()
     for (const { value } of [first, again]) {
-      t.match(value?.responses[0]?.partitionResponses, [{ errorCode: 0, baseOffset: 0, logAppendTimeMs: -1 }])
+      t.match(
+        value?.responses[0]?.partitionResponses,
+        whole([{ errorCode: 0, baseOffset: 0, logAppendTimeMs: -1 }]),
+      )
     }
     const late = await ask(Produce, 9, request(-1, { 0: batchOf(['a', 'b'], mine) }))
-    t.match(late?.responses[0]?.partitionResponses, [{ errorCode: 0, baseOffset: 0 }], 'committed already')
+    t.match(
+      late?.responses[0]?.partitionResponses,
+      whole([{ errorCode: 0, baseOffset: 0 }]),
+      'committed already',
+    )
   })
   t.test('a gap is refused', async (t) => {
     const { ask, replicas } = startHandlers()
     replicas[0].verdict = { refused: 'OUT_OF_ORDER_SEQUENCE_NUMBER', detail: 'sequence 5 after 1' }
     t.match(
       (await ask(Produce, 9, request(-1, { 0: batchOf(['a'], mine) })))?.responses[0]?.partitionResponses,
-      [{ errorCode: errorCode('OUT_OF_ORDER_SEQUENCE_NUMBER'), errorMessage: 'sequence 5 after 1' }],
+      whole([{ errorCode: errorCode('OUT_OF_ORDER_SEQUENCE_NUMBER'), errorMessage: 'sequence 5 after 1' }]),
     )
     t.equal(replicas[0].end, 0)
   })
@@ -363,13 +389,14 @@ t.test('a timeout of 0 or -1 bounds only the wait for other brokers', async (t) 
     const [alone, replicated] = [produce(0), produce(1)]
     await turns()
     await clock.advance(0)
-    t.match(replicated.value?.responses[0]?.partitionResponses, [
-      { errorCode: errorCode('REQUEST_TIMED_OUT') },
-    ])
+    t.match(
+      replicated.value?.responses[0]?.partitionResponses,
+      whole([{ errorCode: errorCode('REQUEST_TIMED_OUT') }]),
+    )
     t.notOk(alone.isSettled, 'the own disk is at work')
     replicas[0].commit()
     await turns()
-    t.match(alone.value?.responses[0]?.partitionResponses, [{ errorCode: 0, baseOffset: 0 }])
+    t.match(alone.value?.responses[0]?.partitionResponses, whole([{ errorCode: 0, baseOffset: 0 }]))
   }
 })
 
@@ -381,11 +408,14 @@ t.test('the response names the records for which a batch is refused', async (t) 
     builder.append({ timestamp, key: null, value: null, headers: [] })
   }
   const answer = await ask(Produce, 9, request(-1, { 0: builder.build() }))
-  t.match(answer?.responses[0]?.partitionResponses, [
-    {
-      errorCode: errorCode('INVALID_TIMESTAMP'),
-      recordErrors: [{ batchIndex: 1, batchIndexErrorMessage: /out of range/ }],
-    },
-  ])
+  t.match(
+    answer?.responses[0]?.partitionResponses,
+    whole([
+      {
+        errorCode: errorCode('INVALID_TIMESTAMP'),
+        recordErrors: [{ batchIndex: 1, batchIndexErrorMessage: /out of range/ }],
+      },
+    ]),
+  )
   t.equal(answer?.responses[0]?.partitionResponses[0]?.recordErrors.length, 1)
 })

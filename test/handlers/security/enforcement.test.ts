@@ -20,6 +20,7 @@ import { Metadata } from '../../../src/protocol/apis/metadata.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
 import { versionWithMigration } from '../../../src/protocol/migrations.ts'
 import { turns } from '../../server/world.ts'
+import { whole } from '../../support/whole.ts'
 import { batchOf } from '../fixture.ts'
 import { Member } from '../share/member.ts'
 import { populate } from './populate.ts'
@@ -79,7 +80,7 @@ t.test(
     const described = await ann.ask(DescribeShareGroupOffsets, {
       groups: [{ groupId: 'workers', topics: null }],
     })
-    t.match(described.groups, [{ errorCode: 0, topics: { length: 0 } }])
+    t.match(described.groups, whole([{ errorCode: 0, topics: { length: 0 } }]))
   },
 )
 
@@ -118,11 +119,14 @@ t.test('auto-creation needs Describe, and Create on the topic or the cluster', a
   )
   await grant(admin, { resourceType: 'Cluster', resourceName: 'kafka-cluster', operation: 'Create' })
   t.equal(await create('auto2'), 'NONE')
-  t.match(node.events.at(-1), {
-    event: 'audit.change',
-    action: 'Metadata',
-    request: { topics: [{ name: 'auto2' }] },
-  })
+  t.match(
+    node.events.at(-1),
+    whole({
+      event: 'audit.change',
+      action: 'Metadata',
+      request: { topics: [{ name: 'auto2' }] },
+    }),
+  )
 })
 
 t.test('Metadata v0 for denied topics does not turn into a request for all topics', async (t) => {

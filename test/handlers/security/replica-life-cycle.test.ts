@@ -3,6 +3,7 @@ import t from 'tap'
 import { type Admin, Client } from '../../../client/client.ts'
 import { onCluster, onTopic } from '../../../src/protocol/acl.ts'
 import { passwordOf, SecuredBrokers } from '../../services/http/access/secured.ts'
+import { whole } from '../../support/whole.ts'
 
 const secured = await SecuredBrokers.start(t)
 const { brokers } = secured
@@ -62,7 +63,7 @@ const [stranger, almostAdmin] = [adminOf('mallory'), adminOf('carol')]
 
 t.test('every change needs Alter on the cluster', async (t) => {
   const before = await layout()
-  t.match(before.reassignments, [moving])
+  t.match(before.reassignments, whole([moving]))
   for (const [title, change] of Object.entries(changes)) {
     await t.rejects(change(stranger), { code: /_AUTHORIZATION_FAILED$/ }, title)
     await t.rejects(change(almostAdmin), { code: 'CLUSTER_AUTHORIZATION_FAILED' }, title)
@@ -76,7 +77,7 @@ t.test('quorums and reassignments are described only with Describe on the cluste
   const denied = { code: 'CLUSTER_AUTHORIZATION_FAILED' }
   await t.rejects(stranger.describeQuorum(), denied)
   await t.rejects(stranger.listPartitionReassignments(), denied)
-  t.match(await almostAdmin.listPartitionReassignments(), [moving])
+  t.match(await almostAdmin.listPartitionReassignments(), whole([moving]))
 })
 
 t.test('Alter on the cluster is enough to cancel a reassignment and to remove its broker', async (t) => {
@@ -84,5 +85,5 @@ t.test('Alter on the cluster is enough to cancel a reassignment and to remove it
   await changes.cancel?.(stranger)
   await stranger.awaitReassignments([moving])
   await stranger.unregisterBroker(3)
-  t.match(await layout(), { partitions: [{ replicas: [1] }, {}], reassignments: { length: 0 } })
+  t.match(await layout(), whole({ partitions: [{ replicas: [1] }, {}], reassignments: { length: 0 } }))
 })

@@ -8,6 +8,7 @@ import { DeleteShareGroupOffsets } from '../../../src/protocol/apis/delete-share
 import { DescribeShareGroupOffsets } from '../../../src/protocol/apis/describe-share-group-offsets.ts'
 import { ShareGroupHeartbeat } from '../../../src/protocol/apis/share-group-heartbeat.ts'
 import type { Node } from '../../support/node.ts'
+import { whole } from '../../support/whole.ts'
 import { alterGroup } from '../configs/group-configs.ts'
 import { groupId, startQueue } from './queue.ts'
 
@@ -138,9 +139,12 @@ t.test('offsets change only in an empty share group', async (t) => {
   t.equal(await deleteOffsets(node, 'jobs'), 'NONE')
   const topics = ['jobs', 'missing'].map((topicName) => ({ topicName, partitions: [0] }))
   const unknown = { partitions: [{ startOffset: -1, lag: -1, errorCode: 0 }] }
-  t.match(await node.ask(DescribeShareGroupOffsets, { groups: [{ groupId, topics }] }), {
-    groups: [{ errorCode: 0, topics: [unknown, unknown] }],
-  })
+  t.match(
+    await node.ask(DescribeShareGroupOffsets, { groups: [{ groupId, topics }] }),
+    whole({
+      groups: [{ errorCode: 0, topics: [unknown, unknown] }],
+    }),
+  )
 })
 
 t.test(
@@ -151,7 +155,10 @@ t.test(
     const zombie = await queue.member('zombie')
     await zombie.fetch()
     await zombie.acknowledge('accept 0')
-    t.match(await queue.node.ask(DeleteGroups, { groupsNames: [groupId] }), { results: [{ errorCode: 0 }] })
+    t.match(
+      await queue.node.ask(DeleteGroups, { groupsNames: [groupId] }),
+      whole({ results: [{ errorCode: 0 }] }),
+    )
     t.equal(await queue.offsets(), '')
     await queue.reset(0)
     t.equal(await zombie.acknowledge('accept 1-2'), 'NOT_LEADER_OR_FOLLOWER')

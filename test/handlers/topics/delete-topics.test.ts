@@ -3,6 +3,7 @@ import { errorName } from '../../../src/base/error-codes.ts'
 import { DeleteTopics } from '../../../src/protocol/apis/delete-topics.ts'
 import { zeroUuid } from '../../../src/protocol/notation.ts'
 import { Node } from '../../support/node.ts'
+import { whole } from '../../support/whole.ts'
 import { outcome, startNode, unknownId } from '../node-fixture.ts'
 
 const { node, base } = await startNode(t)
@@ -61,7 +62,7 @@ t.test('DeleteTopics', async (t) => {
     topicNames: [],
     timeoutMs: 1000,
   })
-  t.match(gone.responses, [{ name: 'brief', topicId: id, errorCode: 0 }])
+  t.match(gone.responses, whole([{ name: 'brief', topicId: id, errorCode: 0 }]))
   // Of two simultaneous requests one deletes the topic, and the other finds none.
   await node.createTopic('brief')
   const [one, other] = [await node.connect(), await node.connect()]

@@ -1,6 +1,7 @@
 import t from 'tap'
 import { errorName } from '../../../src/base/error-codes.ts'
 import { DescribeTopicPartitions } from '../../../src/protocol/apis/describe-topic-partitions.ts'
+import { whole } from '../../support/whole.ts'
 import { startCluster } from '../cluster-fixture.ts'
 
 t.test('DescribeTopicPartitions in pages', async (t) => {
@@ -11,7 +12,7 @@ t.test('DescribeTopicPartitions in pages', async (t) => {
     const request = { topics: names.map((name) => ({ name })), responsePartitionLimit: limit, cursor }
     const { topics, nextCursor: next } = await cluster.ask(DescribeTopicPartitions, request)
     for (const { partitions } of topics) {
-      for (const row of partitions) t.match(row, { eligibleLeaderReplicas: [], lastKnownElr: [] })
+      for (const row of partitions) t.match(row, whole({ eligibleLeaderReplicas: [], lastKnownElr: [] }))
     }
     const rows = topics.map((row) => {
       const indexes = row.partitions.map(({ partitionIndex }) => partitionIndex)

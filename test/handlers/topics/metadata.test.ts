@@ -2,6 +2,7 @@
 import t from 'tap'
 import { Metadata } from '../../../src/protocol/apis/metadata.ts'
 import { zeroUuid } from '../../../src/protocol/notation.ts'
+import { whole } from '../../support/whole.ts'
 import { startHandlers } from '../fixture.ts'
 import { outcome, startNode, unknownId } from '../node-fixture.ts'
 
@@ -44,11 +45,17 @@ t.test('Metadata', async (t) => {
   )
   t.strictSame(await node.topicNames(), ['base'])
   const { topics } = await node.metadata(['made'], true)
-  t.match(topics, [
-    { name: 'made', errorCode: 0, partitions: [{ leaderId: 1, isrNodes: [1], offlineReplicas: [] }] },
-  ])
-  t.match((await node.metadata(['..'], true)).topics, [{ errorCode: 17, partitions: [] }])
-  t.match((await node.metadata(['__consumer_offsets'], false)).topics, [{ errorCode: 3, isInternal: true }])
+  t.match(
+    topics,
+    whole([
+      { name: 'made', errorCode: 0, partitions: [{ leaderId: 1, isrNodes: [1], offlineReplicas: [] }] },
+    ]),
+  )
+  t.match((await node.metadata(['..'], true)).topics, whole([{ errorCode: 17, partitions: [] }]))
+  t.match(
+    (await node.metadata(['__consumer_offsets'], false)).topics,
+    whole([{ errorCode: 3, isInternal: true }]),
+  )
 })
 
 t.test('requests that have waited for a new topic do not all hold their responses at once', async (t) => {

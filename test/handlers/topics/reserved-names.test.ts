@@ -7,6 +7,7 @@ import { InitProducerId } from '../../../src/protocol/apis/init-producer-id.ts'
 import { OffsetCommit } from '../../../src/protocol/apis/offset-commit.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
 import { Node } from '../../support/node.ts'
+import { whole } from '../../support/whole.ts'
 import { batchOf } from '../fixture.ts'
 import { topicType } from '../node-fixture.ts'
 
@@ -41,13 +42,16 @@ t.test(
 
     await node.createTopic('events', 1)
     for (const keyType of [0, 1]) {
-      t.match(await node.ask(FindCoordinator, { keyType, coordinatorKeys: ['a'] }), {
-        coordinators: [{ errorCode: 0 }],
-      })
+      t.match(
+        await node.ask(FindCoordinator, { keyType, coordinatorKeys: ['a'] }),
+        whole({
+          coordinators: [{ errorCode: 0 }],
+        }),
+      )
     }
     const partitions = [{ partitionIndex: 0, committedOffset: 5, committedMetadata: null }]
     const commit = { groupId: 'a', memberId: '', topics: [{ name: 'events', partitions }] }
-    t.match(await node.ask(OffsetCommit, commit), { topics: [{ partitions: [{ errorCode: 0 }] }] })
+    t.match(await node.ask(OffsetCommit, commit), whole({ topics: [{ partitions: [{ errorCode: 0 }] }] }))
     const init = { transactionalId: 'a', transactionTimeoutMs: 1000 }
     t.match(await node.ask(InitProducerId, init), { errorCode: 0 })
   },
@@ -79,7 +83,7 @@ t.test("Kafka's topic of share state is internal, and takes no records", async (
   const node = await Node.start(t)
   const name = '__share_group_state'
   t.equal(await create(node, name, 2), 2)
-  t.match((await node.metadata([name], false)).topics, [{ isInternal: true }])
+  t.match((await node.metadata([name], false)).topics, whole([{ isInternal: true }]))
   const topicData = [{ name, partitionData: [{ index: 0, records: [batchOf(['a'])] }] }]
   const { responses } = await node.ask(Produce, { acks: 1, timeoutMs: 1000, topicData }, 12)
   t.equal(errorName(responses[0]?.partitionResponses[0]?.errorCode ?? -1), 'INVALID_TOPIC_EXCEPTION')

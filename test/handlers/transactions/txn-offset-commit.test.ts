@@ -6,6 +6,7 @@ import { InitProducerId } from '../../../src/protocol/apis/init-producer-id.ts'
 import { OffsetFetch } from '../../../src/protocol/apis/offset-fetch.ts'
 import { TxnOffsetCommit } from '../../../src/protocol/apis/txn-offset-commit.ts'
 import { Node } from '../../support/node.ts'
+import { whole } from '../../support/whole.ts'
 import { Session } from '../groups/conformance/session.ts'
 import { stableMember, startGroups, versionsOf } from '../groups-fixture.ts'
 import { unknownId } from '../node-fixture.ts'
@@ -119,7 +120,7 @@ t.test(
       ...{ transactionalId: 'tx', groupId: 'g', producerId: 7, producerEpoch: 0 },
       topics: [{ name: 'events', partitions }],
     })
-    t.match(topics, [{ partitions: [{ errorCode: 0 }] }])
+    t.match(topics, whole([{ partitions: [{ errorCode: 0 }] }]))
     t.equal(joins, 2)
   },
 )

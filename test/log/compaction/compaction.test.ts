@@ -7,6 +7,7 @@ import { recompress } from '../../../src/records/recompress.ts'
 import type { RecompressionOutcome, RecompressionTask } from '../../../src/records/recompression-thread.ts'
 import { BatchBuilder } from '../../../src/records/records.ts'
 import { appendLogEntries, readLogEntries } from '../../../src/replica/log-entries.ts'
+import { whole } from '../../support/whole.ts'
 import { Bench, batchAt, directory, flush, openOn, startEpoch, votersControlEntry } from '../fixture.ts'
 import {
   batchesOf,
@@ -76,7 +77,7 @@ t.test('with the longest delete.retention.ms, tombstones stay for ever', async (
     await keyed.roll()
     await keyed.compact({ deleteRetentionMs: 2 ** 63 })
   }
-  t.match(await keyedRecordsOf(keyed.log), [{ key: 'a', value: null, timestamp: 1000 }, { key: 'b' }])
+  t.match(await keyedRecordsOf(keyed.log), whole([{ key: 'a', value: null, timestamp: 1000 }, { key: 'b' }]))
   await keyed.log.close()
 })
 
@@ -127,7 +128,7 @@ t.test(
     const read = { from: 0, boundPosition: keyed.log.endPosition, bytesMax: 10_000 }
     const found = await readLogEntries(keyed.log, read, () => true)
     if (found !== null) appendLogEntries(follower, found.entries)
-    t.match(follower.producers.list(), [{ producerId: 7, producerEpoch: 1 }])
+    t.match(follower.producers.list(), whole([{ producerId: 7, producerEpoch: 1 }]))
     await follower.discard()
     await keyed.log.close()
   },

@@ -1,6 +1,7 @@
 /** Tests that a segment keeps the necessary producer state when it is rewritten without its deleted records. */
 import t from 'tap'
 import { offsetName, snapshotSuffix } from '../../../src/log/files/names.ts'
+import { whole } from '../../support/whole.ts'
 import { Bench, directory, flush } from '../fixture.ts'
 import { committedRecordsOf, compactionOptions, KeyedLog } from './keyed-log.ts'
 
@@ -52,7 +53,7 @@ for (const isAborted of [false, true]) {
       if (losesSnapshot) bench.mount.remove(`${directory}/${offsetName(end, snapshotSuffix)}`)
       const log = await bench.open()
       t.equal(log.producers.lastStableOffset(end), end, 'no transaction is open again')
-      t.match(log.producers.list(), producers)
+      t.match(log.producers.list(), whole(producers))
       t.same(await committedRecordsOf(log, start), keyed.expectedCommitted(start))
     })
   }

@@ -2,6 +2,7 @@
 import t from 'tap'
 import type { Log } from '../../../src/log/log.ts'
 import * as batch from '../../../src/records/batch.ts'
+import { whole } from '../../support/whole.ts'
 import { replicate } from '../damage/replicas.ts'
 import { Bench, flush, openOn } from '../fixture.ts'
 import {
@@ -100,7 +101,7 @@ t.test(
     await bench.clock.advance(settings.segmentMs + 1)
     follower.maybeRoll()
     await follower.compact({ ...compactionOptions, boundOffset: follower.end })
-    t.match(await keyedRecordsOf(follower), [{ key: 'b' }])
+    t.match(await keyedRecordsOf(follower), whole([{ key: 'b' }]))
     t.equal(follower.compactionBacklog(limits).heldOffset, undefined)
     await Promise.all([leader.close(), follower.close()])
   },

@@ -7,6 +7,7 @@ import { SegmentDamaged } from '../../../src/log/segment/segment.ts'
 import * as batch from '../../../src/records/batch.ts'
 import { BatchBuilder } from '../../../src/records/records.ts'
 import type { DiskOperation } from '../../../src/testkit/world/sim-disk.ts'
+import { whole } from '../../support/whole.ts'
 import {
   append,
   type BatchShape,
@@ -346,7 +347,7 @@ t.test(
     await flush(leader)
     await replicate(leader, copy.log)
     await restart(copy, 'close')
-    t.match(copy.log, { end: 50, lacksProducerStates: true, damage: [range(4)] })
+    t.match(copy.log, whole({ end: 50, lacksProducerStates: true, damage: [range(4)] }))
     t.notOk(copy.log.repair.canRebuildProducerStates)
     await patch(copy.log, leader)
     t.ok(copy.log.repair.canRebuildProducerStates)
@@ -361,7 +362,7 @@ t.test('damage in the last batch is not a torn tail, and lookups by time find th
     const copy = await copyOf(leader, oneSegment)
     flip(copy, 9)
     await restart(copy, how)
-    t.match(copy.log, { end: 10, damage: [range(9)] }, how)
+    t.match(copy.log, whole({ end: 10, damage: [range(9)] }), how)
     await patch(copy.log, leader)
     t.match(await copy.log.offsetForTime(1009, 10), { offset: 9 })
   }
@@ -469,7 +470,7 @@ t.test('a batch with a damaged offset stays damaged after a partial patch has mo
   await patch(peer.log)
   await patch(own.log, peer.log)
   await patch(own.log)
-  t.match(own.log.damage, [{ offset: 0, endOffset: 8 }])
+  t.match(own.log.damage, whole([{ offset: 0, endOffset: 8 }]))
   await patch(own.log, log)
   t.strictSame(await readAll(own.log), await readAll(log))
 })

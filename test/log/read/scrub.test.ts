@@ -5,6 +5,7 @@ import t from 'tap'
 import { Faulted } from '../../../src/base/errors.ts'
 import type { Segment } from '../../../src/log/segment/segment.ts'
 import { areBatchesInPlace } from '../../../src/replica/log-entries.ts'
+import { whole } from '../../support/whole.ts'
 import { append, Bench, flush, readAll, scrubAll, segmentPath, startEpoch } from '../fixture.ts'
 
 /** A log of several segments, closed in good order: its next start looks at little. */
@@ -133,7 +134,7 @@ t.test('a batch that is intact only in the page cache is written again', async (
   await scrubAll(log)
   await scrubAll(log)
   t.ok(device.equals(intact))
-  t.match(bench.events, [{ event: 'log.file.rewritten', file: path }])
+  t.match(bench.events, whole([{ event: 'log.file.rewritten', file: path }]))
   t.strictSame(reports, [])
   await log.close()
 })

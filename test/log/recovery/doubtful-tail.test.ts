@@ -3,6 +3,7 @@ import assert from 'node:assert'
 import t from 'tap'
 import type { DoubtfulTail, TailKeeper } from '../../../src/log/recovery/doubtful-tail.ts'
 import { batchPositions } from '../../../src/records/scan.ts'
+import { whole } from '../../support/whole.ts'
 import { append, Bench, directory, flush, openOn, segmentPath, startEpoch } from '../fixture.ts'
 
 type Change = (bytes: Buffer, batches: number[]) => Buffer
@@ -78,7 +79,7 @@ t.test('a tail with a later epoch cannot be restored from the write-ahead log', 
   const tails: DoubtfulTail[] = []
   const tailKeeper = keeperWith(async (tail) => void tails.push(tail))
   await openOn(bench.mount, { ...bench, tailKeeper })
-  t.match(tails, [{ hasControlEntries: true }])
+  t.match(tails, whole([{ hasControlEntries: true }]))
 })
 
 t.test('a log that ends before its last control entry is in doubt', async (t) => {

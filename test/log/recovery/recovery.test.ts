@@ -4,6 +4,7 @@
  */
 import t from 'tap'
 import { Faulted } from '../../../src/base/errors.ts'
+import { whole } from '../../support/whole.ts'
 import { append, Bench, batchAt, directory, flush, readAll, segmentPath, startEpoch } from '../fixture.ts'
 
 /** A log of one segment, and the positions of its last batches. */
@@ -247,7 +248,7 @@ t.test('after a clean close the log is not read, and the first change deletes th
   t.equal(bench.mount.stat(`${directory}/clean`), null)
   bench.kill()
   await bench.open()
-  t.match(bench.events, [{ event: 'log.recovered' }])
+  t.match(bench.events, whole([{ event: 'log.recovered' }]))
 })
 
 t.test('a log with missing or foreign files does not open', async (t) => {

@@ -1,6 +1,7 @@
 /** The repair of an only replica that recovery refuses to open. */
 import t from 'tap'
 import { planSalvage, type SalvageOptions, salvageLog } from '../../../src/log/recovery/salvage.ts'
+import { whole } from '../../support/whole.ts'
 import { committedRecordsOf, KeyedLog } from '../compaction/keyed-log.ts'
 import { append, Bench, directory, flush, readAll, segmentPath, startEpoch } from '../fixture.ts'
 
@@ -54,7 +55,7 @@ t.test('the log of a machine starts over when no image reaches its log start off
   const { bench, log } = await fiveRecords()
   await log.advanceLogStart(3)
   await log.close()
-  t.has(await salvage(bench, true), { endOffset: 0, lost: [{ from: 3, to: 5 }] })
+  t.has(await salvage(bench, true), whole({ endOffset: 0, lost: [{ from: 3, to: 5 }] }))
   bench.losePower()
   const { start, end } = await bench.open()
   t.strictSame([start, end], [0, 0])
@@ -134,7 +135,7 @@ t.test('a transaction continues across a gap only if the sequences leave no room
   t.strictSame((await salvage(proven)).markers, [])
   t.strictSame(await committedValues(proven), ['debit', 'tax'])
   const unproven = await withGapInTransaction('marker')
-  t.match((await salvage(unproven)).markers, [{ outcome: 'unknown' }])
+  t.match((await salvage(unproven)).markers, whole([{ outcome: 'unknown' }]))
   t.strictSame(await committedValues(unproven), ['tax'])
 })
 
@@ -158,7 +159,7 @@ t.test(
     t.strictSame((await salvage(keyed.bench)).lost, [{ from: 0, to: 2 }])
     const log = await keyed.bench.open()
     t.equal(log.start, 0)
-    t.match(await committedRecordsOf(log, 0), [{ value: '1' }])
+    t.match(await committedRecordsOf(log, 0), whole([{ value: '1' }]))
   },
 )
 

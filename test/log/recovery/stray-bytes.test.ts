@@ -2,6 +2,7 @@
 import t from 'tap'
 import { verify } from '../../../src/log/recovery/verify.ts'
 import { batchPositions } from '../../../src/records/scan.ts'
+import { whole } from '../../support/whole.ts'
 import { append, Bench, directory, flush, readAll, segmentPath, startEpoch } from '../fixture.ts'
 
 async function written(stop: 'close' | 'losePower') {
@@ -72,5 +73,5 @@ t.test('the placeholder of a missing segment is reported as missing offsets', as
   bench.mount.remove(path)
   bench.allowsHoles = true
   await (await bench.open()).close()
-  t.match(await findingsOf(bench), [{ path, detail: /^missing: offsets \d+ to \d+, .* placeholder$/ }])
+  t.match(await findingsOf(bench), whole([{ path, detail: /^missing: offsets \d+ to \d+, .* placeholder$/ }]))
 })

@@ -1,6 +1,7 @@
 /** A crash may leave a segment without one complete batch. */
 import t from 'tap'
 import type { Log } from '../../../src/log/log.ts'
+import { whole } from '../../support/whole.ts'
 import { append, Bench, directory, flush, readAll, segmentPath, startEpoch } from '../fixture.ts'
 
 t.test('the truncation of a segment whose first batch is torn is reported', async (t) => {
@@ -17,7 +18,7 @@ t.test('the truncation of a segment whose first batch is torn is reported', asyn
   t.equal(again.end, 0)
   t.match(
     bench.events.filter(({ event }) => event === 'log.tail.cut'),
-    [
+    whole([
       {
         file: segmentPath(0),
         position: 0,
@@ -25,7 +26,7 @@ t.test('the truncation of a segment whose first batch is torn is reported', asyn
         offset: 0,
         message: /truncated 100 bytes of a partial write at position 0: short/,
       },
-    ],
+    ]),
   )
 })
 
@@ -74,7 +75,7 @@ t.test(
       const log = await bench.open()
       t.match(
         (await readAll(log)).map(({ value }) => value),
-        [`v${end}`],
+        whole([`v${end}`]),
       )
       await log.close()
     }

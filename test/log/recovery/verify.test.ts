@@ -9,6 +9,7 @@ import { verify } from '../../../src/log/recovery/verify.ts'
 import { openLog } from '../../../src/log/segmented-log.ts'
 import * as batch from '../../../src/records/batch.ts'
 import { BatchBuilder } from '../../../src/records/records.ts'
+import { whole } from '../../support/whole.ts'
 
 const world = nodeWorld()
 const expandedBytesMax = 1_000_000
@@ -59,7 +60,7 @@ const check = (path: string) => verify({ disk: world.disk, path, expandedBytesMa
 t.test('an intact log has no findings', async (t) => {
   const directory = await closedLog()
   t.ok(segmentsIn(directory).length >= 3)
-  t.match(await check(directory), { batches: 12, records: 36, findings: [] })
+  t.match(await check(directory), whole({ batches: 12, records: 36, findings: [] }))
   t.match(await check(join(directory, '..')), { batches: 12 }, 'also from a directory above')
   const offsets: number[] = []
   for (const segment of segmentFiles(world.disk, directory)) {
@@ -100,47 +101,56 @@ t.test('each kind of damage is found at its position, and no file changes', asyn
   }
   const names = segmentsIn(original)
   const last = names.at(-1) ?? ''
-  t.match(await damaged((directory) => flip(join(directory, names[1] ?? ''), 100)), [
-    { kind: 'damage', position: 0, detail: /checksum/ },
-  ])
+  t.match(
+    await damaged((directory) => flip(join(directory, names[1] ?? ''), 100)),
+    whole([{ kind: 'damage', position: 0, detail: /checksum/ }]),
+  )
   t.match(
     await damaged((directory) => {
       const path = join(directory, names[0] ?? '')
       for (const at of [100, readFileSync(path).length - 5]) flip(path, at)
     }),
-    [{ position: 0 }, { kind: 'damage', path: /00\.log$/, detail: /checksum/ }],
+    whole([{ position: 0 }, { kind: 'damage', path: /00\.log$/, detail: /checksum/ }]),
     'the second corrupt batch of a segment is found too',
   )
-  t.match(await damaged((directory) => rmSync(join(directory, 'journal'))), [
-    { kind: 'damage', detail: /journal is missing/ },
-  ])
+  t.match(
+    await damaged((directory) => rmSync(join(directory, 'journal'))),
+    whole([{ kind: 'damage', detail: /journal is missing/ }]),
+  )
   t.match(
     await damaged((directory) => {
       for (const name of names) rmSync(join(directory, name))
     }),
-    [{ kind: 'damage', detail: /ends at offset 0, and was durable up to 36/ }],
+    whole([{ kind: 'damage', detail: /ends at offset 0, and was durable up to 36/ }]),
   )
-  t.match(await damaged((directory) => rmSync(join(directory, names[1] ?? ''))), [
-    { kind: 'damage', detail: /comes next/ },
-  ])
-  t.match(await damaged((directory) => rmSync(join(directory, names[0] ?? ''))), [
-    { kind: 'damage', detail: /begins at 0, but its first segment at 15/ },
-  ])
-  t.match(await damaged((directory) => truncateSync(join(directory, last), 70)), [
-    { kind: 'damage', detail: /short/ },
-    { kind: 'damage', detail: /was durable up to 36/ },
-  ])
+  t.match(
+    await damaged((directory) => rmSync(join(directory, names[1] ?? ''))),
+    whole([{ kind: 'damage', detail: /comes next/ }]),
+  )
+  t.match(
+    await damaged((directory) => rmSync(join(directory, names[0] ?? ''))),
+    whole([{ kind: 'damage', detail: /begins at 0, but its first segment at 15/ }]),
+  )
+  t.match(
+    await damaged((directory) => truncateSync(join(directory, last), 70)),
+    whole([
+      { kind: 'damage', detail: /short/ },
+      { kind: 'damage', detail: /was durable up to 36/ },
+    ]),
+  )
   t.match(
     await damaged((directory) => writeFileSync(join(directory, last), Buffer.alloc(30, 7), { flag: 'a' })),
-    [{ kind: 'torn', detail: /short/ }],
+    whole([{ kind: 'torn', detail: /short/ }]),
     'nothing above the barrier was acknowledged',
   )
-  t.match(await damaged((directory) => flip(join(directory, names[0] ?? ''), 15)), [
-    { kind: 'damage', detail: /epoch/ },
-  ])
-  t.match(await damaged((directory) => writeFileSync(join(directory, 'barrier'), 'nonsense')), [
-    { kind: 'damage', path: /barrier$/ },
-  ])
+  t.match(
+    await damaged((directory) => flip(join(directory, names[0] ?? ''), 15)),
+    whole([{ kind: 'damage', detail: /epoch/ }]),
+  )
+  t.match(
+    await damaged((directory) => writeFileSync(join(directory, 'barrier'), 'nonsense')),
+    whole([{ kind: 'damage', path: /barrier$/ }]),
+  )
 })
 
 t.test('a torn journal is reported and left unchanged', async (t) => {

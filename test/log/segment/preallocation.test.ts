@@ -2,6 +2,7 @@
 import t from 'tap'
 import { verify } from '../../../src/log/recovery/verify.ts'
 import { batchSize } from '../../../src/records/batch.ts'
+import { whole } from '../../support/whole.ts'
 import { append, Bench, directory, flush, readAll, segmentPath, startEpoch } from '../fixture.ts'
 
 const roomy = { segmentBytesMax: 1 << 20, preallocatedBytesMax: 16_384 }
@@ -59,7 +60,7 @@ t.test('what a crash leaves of them is no damage, and no torn tail', async (t) =
   const { bench } = await written(10)
   bench.losePower()
   const found = await verify({ disk: bench.mount, path: directory, expandedBytesMax: 1 << 20 })
-  t.match(found, { batches: 10, findings: [] })
+  t.match(found, whole({ batches: 10, findings: [] }))
   const log = await bench.open()
   t.equal((await readAll(log)).length, 10)
   t.equal(sizeOf(bench), log.sizeBytes)
@@ -74,7 +75,10 @@ t.test('zeros where durable batches were are damage, and refused', async (t) => 
   bench.kill()
   bench.disk.damage(segmentPath(0), (bytes) => bytes.fill(0, 2 * batchSize(bytes, 0)))
   const found = await verify({ disk: bench.mount, path: directory, expandedBytesMax: 1 << 20 })
-  t.match(found.findings, [{ kind: 'damage', detail: 'the log ends at offset 2, and was durable up to 10' }])
+  t.match(
+    found.findings,
+    whole([{ kind: 'damage', detail: 'the log ends at offset 2, and was durable up to 10' }]),
+  )
   await t.rejects(bench.open(), { source: 'bytes', message: /end at offset 2, but were durable up to 10/ })
 })
 

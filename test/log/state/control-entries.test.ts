@@ -2,6 +2,7 @@
 import t from 'tap'
 import type { ControlEntry } from '../../../src/log/log.ts'
 import { ControlEntries } from '../../../src/log/state/control-entries.ts'
+import { whole } from '../../support/whole.ts'
 import { append, Bench, startEpoch } from '../fixture.ts'
 
 /**
@@ -70,10 +71,13 @@ t.test('advancing the base changes no position or epoch above it', async (t) => 
   }
   const controlEntries = drawn()
   controlEntries.advanceLogStart(6, 6)
-  t.match(controlEntries.list, [
-    { controlEntry: { kind: 'epochStart' }, epoch: 3 },
-    { controlEntry: { kind: 'voters', voters: [1, 2, 3] } },
-  ])
+  t.match(
+    controlEntries.list,
+    whole([
+      { controlEntry: { kind: 'epochStart' }, epoch: 3 },
+      { controlEntry: { kind: 'voters', voters: [1, 2, 3] } },
+    ]),
+  )
   t.equal(controlEntries.epochOf(2), -1, 'below the first known epoch')
   t.equal(controlEntries.epochOf(4), 3)
   t.equal(controlEntries.lastEpoch, 3)

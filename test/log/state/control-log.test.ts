@@ -1,5 +1,6 @@
 import t from 'tap'
 import { type ControlLogRecord, decodeEntry, encodeEntry } from '../../../src/log/state/control-log-format.ts'
+import { whole } from '../../support/whole.ts'
 import { append, Bench, directory, flush, startEpoch } from '../fixture.ts'
 
 t.test('the format of the journal', async (t) => {
@@ -65,11 +66,11 @@ t.test('a log without records still knows its epoch and its voters, also after a
       bench.losePower()
       log = await bench.open()
     }
-    t.match(log, { start: 40, end: 40, endPosition: 42, lastEpoch: 4, segmentSummaries: [] }, how)
+    t.match(log, whole({ start: 40, end: 40, endPosition: 42, lastEpoch: 4, segmentSummaries: [] }), how)
     t.equal(log.epochBefore(42), 4, how)
     t.match(
       log.controlEntriesBetween(0, 99).at(-1)?.controlEntry,
-      { kind: 'voters', voters: [1, 5], outgoing: [1, 2], revision: 0 },
+      whole({ kind: 'voters', voters: [1, 5], outgoing: [1, 2], revision: 0 }),
       how,
     )
   }

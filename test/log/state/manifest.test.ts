@@ -10,6 +10,7 @@ import {
   type RemoteRange,
 } from '../../../src/log/state/manifest.ts'
 import { decodeManifestState, encodeManifestState } from '../../../src/log/state/manifest-format.ts'
+import { whole } from '../../support/whole.ts'
 
 type ControlEntry = Parameters<typeof applyControlEntry>[1]
 
@@ -109,11 +110,14 @@ t.test(
         history.slice(0, applied).every((controlEntry) => applyControlEntry(stored, controlEntry) === stored),
       )
     }
-    t.match(history.reduce(applyControlEntry, emptyManifest), {
-      start: 20,
-      entries: [{ key: '20-25' }],
-      ownedEpoch: 7,
-    })
+    t.match(
+      history.reduce(applyControlEntry, emptyManifest),
+      whole({
+        start: 20,
+        entries: [{ key: '20-25' }],
+        ownedEpoch: 7,
+      }),
+    )
   },
 )
 

@@ -5,6 +5,7 @@ import { checkStoredFile } from '../../../src/log/files/stored-file.ts'
 import type { Log } from '../../../src/log/log.ts'
 import { decodeSnapshot, encodeSnapshot } from '../../../src/log/state/producer-snapshots.ts'
 import type { SimDiskOptions } from '../../../src/testkit/world/sim-disk.ts'
+import { whole } from '../../support/whole.ts'
 import { KeyedLog } from '../compaction/keyed-log.ts'
 import { append, Bench, directory, flush, segmentPath } from '../fixture.ts'
 
@@ -103,7 +104,7 @@ t.test('a start does the same for a bad sector as for a wrong checksum', async (
       for (const isClean of [false, true])
         t.match(
           await outcome(path, isUnreadable, isClean),
-          path.endsWith('journal') ? 'bytes' : { aborted },
+          whole(path.endsWith('journal') ? 'bytes' : { aborted }),
           path,
         )
 })

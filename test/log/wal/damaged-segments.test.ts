@@ -7,6 +7,7 @@ import { restoreTail } from '../../../src/log/recovery/wal-restore.ts'
 import { openLog } from '../../../src/log/segmented-log.ts'
 import { WalFiles } from '../../../src/log/wal/wal-files.ts'
 import * as batch from '../../../src/records/batch.ts'
+import { whole } from '../../support/whole.ts'
 import { compactionOptions } from '../compaction/keyed-log.ts'
 import { readAll } from '../fixture.ts'
 import { Store } from './fixture.ts'
@@ -281,7 +282,7 @@ t.test('a doubtful tail is reported with the size of its truncation', async (t) 
   t.strictSame(sizes, [200])
   t.match(
     store.events.filter(({ event }) => event === 'log.tail.cut'),
-    [{ bytes: 200 }],
+    whole([{ bytes: 200 }]),
   )
 })
 

@@ -5,6 +5,7 @@ import type { Disk, File } from '../../../src/io/world.ts'
 import { batchesOf, segmentFiles } from '../../../src/log/recovery/dump.ts'
 import { OfflineWal } from '../../../src/log/recovery/offline-wal.ts'
 import { verify } from '../../../src/log/recovery/verify.ts'
+import { whole } from '../../support/whole.ts'
 import { Store } from './fixture.ts'
 
 const directory = '/data/partitions/t-0'
@@ -57,7 +58,7 @@ for (const path of ['/data', directory, segment]) {
 
 t.test('the write-ahead log does not hide the loss of synced batches', async (t) => {
   const { findings } = await check((await crashed(1)).bench.mount)
-  t.match(findings, [{ kind: 'damage', detail: /ends at offset 2, and was durable up to 4/ }])
+  t.match(findings, whole([{ kind: 'damage', detail: /ends at offset 2, and was durable up to 4/ }]))
 })
 
 t.test('a log without its journal is dumped whole', async (t) => {
@@ -81,7 +82,7 @@ t.test('a missing write-ahead log is reported for a single segment, too', async 
   const { mount } = (await crashed(2)).bench
   await mount.removeFolder('/data/wal')
   t.match((await dump(mount, segment)).at(-1), { message: /\.wal is missing/ })
-  t.match((await check(mount, segment)).findings, [{ kind: 'damage', path: '/data/wal' }])
+  t.match((await check(mount, segment)).findings, whole([{ kind: 'damage', path: '/data/wal' }]))
 })
 
 /** A disk on which the broker continues its work after each asynchronous read. */

@@ -1,5 +1,6 @@
 import t from 'tap'
 import { verify } from '../../../src/log/recovery/verify.ts'
+import { whole } from '../../support/whole.ts'
 import { compactionOptions } from '../compaction/keyed-log.ts'
 import { fixedSpace } from '../fixed-space.ts'
 import { LogModel } from '../model.ts'
@@ -74,7 +75,7 @@ t.test('replay restores what a segment has lost, with its producer states, and r
     t.same(await store.problemsAfterPowerLoss(), [])
     t.match(
       eventsOf(store, 'log.replayed'),
-      ['t-0', 't-1'].map((folder) => ({ folder, fromOffset: 2, endOffset: 8 })),
+      whole(['t-0', 't-1'].map((folder) => ({ folder, fromOffset: 2, endOffset: 8 }))),
     )
     t.same(store.walPaths, [], 'and the file is removed')
   }),
@@ -160,7 +161,7 @@ t.test('after a failed sync of the write-ahead log, logs sync their segments unt
     store.fault = ({ kind, path }) => (kind === 'sync' && path === failed ? { code: 'EIO' } : undefined)
     await store.rounds(2)
     t.same(syncsIn(store), ['wal', 'log', 'log', 'log', 'log'])
-    t.match(eventsOf(store, 'wal.failed'), [{ level: 'warn', message: /EIO.*nothing is lost/ }])
+    t.match(eventsOf(store, 'wal.failed'), whole([{ level: 'warn', message: /EIO.*nothing is lost/ }]))
     await store.bench.clock.advance(1000)
     await store.rounds(1)
     await store.settle()
@@ -212,7 +213,7 @@ t.test('a corrupt frame before an intact one is refused; a torn last frame is no
     }
     flip(4096 + 100)
     const { findings } = await verify({ disk: store.bench.mount, path: '/data', expandedBytesMax: 1 << 20 })
-    t.match(findings, [{ kind: 'damage', path: '/data/wal' }], 'log verify reports it')
+    t.match(findings, whole([{ kind: 'damage', path: '/data/wal' }]), 'log verify reports it')
     await t.rejects(store.start(), {
       source: 'bytes',
       message: /\.wal is corrupt at byte 4096.*docs\/recovery\.md/,

@@ -8,6 +8,7 @@ import {
   isFromBeforeRecovery,
 } from '../../../src/machines/cluster/producer-id-ranges.ts'
 import { type ClusterState, historyOf } from '../../../src/machines/cluster/state.ts'
+import { whole } from '../../support/whole.ts'
 import { ask, uuid } from './decisions.ts'
 
 function formed(brokers = 1, firstMaxLevel = newestLevel): ClusterState {
@@ -326,7 +327,7 @@ t.test(
     reassign([4, 2, 1])
     t.same(orders.placements[0], [4, 2, 1, 3])
     t.equal(members(), '4.1 2 1 3')
-    t.match(orders.reassignments.get(0), { from: [1, 2, 3], to: [4, 2, 1] })
+    t.match(orders.reassignments.get(0), whole({ from: [1, 2, 3], to: [4, 2, 1] }))
     reassign(null)
     t.same(
       orders.placements[0],

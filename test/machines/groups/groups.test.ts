@@ -2,6 +2,7 @@
 /** The rules of Kafka's classic group protocol, one by one, in virtual time. */
 import t from 'tap'
 import { encodeSubscription } from '../../../src/protocol/consumer-protocol.ts'
+import { whole } from '../../support/whole.ts'
 import { Client, GroupsHarness, stabilize, topicId } from './harness.ts'
 
 const day = 86_400_000
@@ -322,7 +323,7 @@ t.test(
     const b = new Client(harness, 'b')
     stabilize(a, b)
     const generation = b.generation
-    t.match(b.joinOnce().value, { type: 'joined', generation, members: [] })
+    t.match(b.joinOnce().value, whole({ type: 'joined', generation, members: [] }))
     t.equal(harness.phase(), 'Stable')
     b.traits.metadata = Buffer.from('other topics')
     const changed = b.joinOnce()
@@ -422,11 +423,14 @@ t.test('the last to leave empties the group, and that is replicated', async (t) 
   const a = new Client(harness, 'a')
   stabilize(a)
   a.leave()
-  t.match(harness.replica.groups.get('g')?.membership, {
-    generation: 2,
-    protocolType: 'consumer',
-    members: [],
-  })
+  t.match(
+    harness.replica.groups.get('g')?.membership,
+    whole({
+      generation: 2,
+      protocolType: 'consumer',
+      members: [],
+    }),
+  )
   t.equal(harness.state.live.size, 0, 'nothing of it stays in memory but its record')
   stabilize(new Client(harness, 'b'))
   t.equal(harness.replica.groups.get('g')?.membership.generation, 3, 'generations go on')
@@ -454,7 +458,7 @@ t.test('static members', async (t) => {
     const generation = b.generation
     const again = new Client(harness, 'b', { instanceId: 'ib' })
     const before = harness.changes
-    t.match(again.accept(again.joinOnce()), { generation, skipAssignment: false, members: [] })
+    t.match(again.accept(again.joinOnce()), whole({ generation, skipAssignment: false, members: [] }))
     t.equal(harness.changes, before + 1, 'the new id is replicated')
     t.not(again.memberId, b.memberId)
     t.equal(again.sync().value.assignment.toString(), `${b.memberId}@${generation}`, 'the old assignment')
@@ -830,28 +834,34 @@ t.test('groups are described and listed; metadata only of a protocol that all ha
   const a = new Client(harness, 'a', { instanceId: 'ia' })
   stabilize(a)
   const describe = () => harness.ask({ type: 'describeGroup', groupId: 'g' }).value
-  t.match(describe(), {
-    groupId: 'g',
-    phase: 'Stable',
-    protocolType: 'consumer',
-    protocol: 'range',
-    members: [
-      {
-        memberId: a.memberId,
-        instanceId: 'ia',
-        clientId: 'a',
-        clientHost: '/127.0.0.1',
-        metadata: Buffer.from('a:range'),
-        assignment: Buffer.from(`${a.memberId}@1`),
-      },
-    ],
-  })
+  t.match(
+    describe(),
+    whole({
+      groupId: 'g',
+      phase: 'Stable',
+      protocolType: 'consumer',
+      protocol: 'range',
+      members: [
+        {
+          memberId: a.memberId,
+          instanceId: 'ia',
+          clientId: 'a',
+          clientHost: '/127.0.0.1',
+          metadata: Buffer.from('a:range'),
+          assignment: Buffer.from(`${a.memberId}@1`),
+        },
+      ],
+    }),
+  )
   a.joinOnce()
-  t.match(describe(), {
-    phase: 'CompletingRebalance',
-    protocol: '',
-    members: [{ metadata: Buffer.alloc(0) }],
-  })
+  t.match(
+    describe(),
+    whole({
+      phase: 'CompletingRebalance',
+      protocol: '',
+      members: [{ metadata: Buffer.alloc(0) }],
+    }),
+  )
   t.equal(harness.ask({ type: 'describeGroup', groupId: 'none' }).value, null)
   new Client(harness, 'simple', { groupId: 'h' }).commit('t', 0, 1)
   t.strictSame(harness.ask({ type: 'listGroups' }).value, [

@@ -1,5 +1,6 @@
 /** The cases of Kafka's TransactionCoordinatorTest (4.3.1), and failures of the coordinator. */
 import t from 'tap'
+import { whole } from '../../support/whole.ts'
 import { TransactionalClient, TransactionsHarness } from './harness.ts'
 
 const epochMax = 32_767
@@ -24,7 +25,8 @@ for (const version of [0, 2] as const) {
     t.equal(client.add(0), 'CONCURRENT_TRANSACTIONS')
     t.ok(harness.complete())
     t.notOk(harness.complete(), 'repeating it changes nothing')
-    t.match(harness.transaction(), { phase: 'CompleteCommit', partitions: new Map() })
+    t.match(harness.transaction(), { phase: 'CompleteCommit' })
+    t.equal(harness.transaction()?.partitions.size, 0)
     t.equal(client.add(5), 'NONE')
     t.equal(client.end(false), version === 0 ? '1000/0' : '1000/2')
     t.equal(harness.transaction().phase, 'PrepareAbort')
@@ -310,9 +312,12 @@ t.test('idle transactional ids expire, others do not', async (t) => {
     harness.ask({ type: 'describeTransaction', transactionalId: 'idle-3' }),
     'TRANSACTIONAL_ID_NOT_FOUND',
   )
-  t.match(harness.ask({ type: 'listTransactions' }), [
-    { transactionalId: 'tx', phase: 'PrepareCommit' },
-    { transactionalId: 'first', phase: 'Empty' },
-    { transactionalId: 'used', phase: 'Empty', startMs: -1 },
-  ])
+  t.match(
+    harness.ask({ type: 'listTransactions' }),
+    whole([
+      { transactionalId: 'tx', phase: 'PrepareCommit' },
+      { transactionalId: 'first', phase: 'Empty' },
+      { transactionalId: 'used', phase: 'Empty', startMs: -1 },
+    ]),
+  )
 })

@@ -5,6 +5,7 @@ import type { Client } from '../../../client/client.ts'
 import { consent, headersOnly, Queue, reject, target, topicConfig } from '../../broker/dead-letters/queue.ts'
 import { failureHeaders } from '../../support/dead-letters.ts'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 import { Site } from '../../tools/backup/site.ts'
 import { command } from './command.ts'
 
@@ -46,7 +47,7 @@ t.test('the marks of lost dead letters do not cover new ones at their offsets', 
     cluster.acceptLoss(1, directory, '1')
     await cluster.start()
     await cluster.withClient(async (client) => {
-      t.match(await addLetters(client, 3), [{ offset: 1 }, { offset: 2 }, { offset: 3 }])
+      t.match(await addLetters(client, 3), whole([{ offset: 1 }, { offset: 2 }, { offset: 3 }]))
       t.equal(await failedJobs(client), 3)
       await command(client, { record: ['0:3'] }, target)
       t.equal(await failedJobs(client), 2, 'a new mark does not revive the old ones')
@@ -84,6 +85,6 @@ t.test('a record that has taken the offset of a lost original is not replayed', 
     cluster.acceptLoss(1, directory, '1')
     await cluster.start()
     await cluster.produce('lost', ['unrelated'])
-    t.match(await command(queue.client, {}, target), ['a different record has its offset'])
+    t.match(await command(queue.client, {}, target), whole(['a different record has its offset']))
   }),
 )

@@ -9,6 +9,7 @@ import { deliverAtHeader } from '../../../src/records/deliver-at.ts'
 import { untilEvicted } from '../../remote/until-evicted.ts'
 import { passwordOf, SecuredBrokers } from '../../services/http/access/secured.ts'
 import { binaryContent, contentsOf, failureHeaders, sendAborted } from '../../support/dead-letters.ts'
+import { whole } from '../../support/whole.ts'
 import { clientFor, clusterFor } from '../../testkit/embedded/fixture.ts'
 import { command } from './command.ts'
 
@@ -46,7 +47,7 @@ async function queue(t: Test, configs = {}) {
     admin,
     producer: client.producer(),
     async expectReplays(expected: readonly (string | RegExp)[]): Promise<void> {
-      t.match(await command(client, { overwrite: true }), expected, 'the command')
+      t.match(await command(client, { overwrite: true }), whole(expected), 'the command')
       for (const [offset, one] of expected.entries()) t.match(await post(offset), one, `HTTP, ${offset}`)
     },
     marked: async () =>
@@ -234,7 +235,7 @@ t.test('--resume-as does not pass an original that is behind an open transaction
     await producer.send({ topic: 'jobs', value: 'job' })
     await producer.send(letter(1))
     await expectReplays([/still open|read yet/])
-    t.match(await command(client, { resumeAs: 'replays' }), ['still open'])
+    t.match(await command(client, { resumeAs: 'replays' }), whole(['still open']))
   })
   for await (const _ of client.consumer({ topics: ['jobs'], from: 'beginning', isolation: 'read_committed' }))
     break
@@ -261,7 +262,7 @@ t.test('a rejected write leaves its dead letter pending', async (t) => {
   const { client, producer, marked } = await queue(t, { 'cleanup.policy': 'compact' })
   await producer.sendAll(['a', null].map((key) => ({ ...letter(9), key, value: 'x' })))
   await t.rejects(command(client, {}), /jobs is compacted.*--overwrite/)
-  t.match(await command(client, { overwrite: true }), ['replayed', 'key'])
+  t.match(await command(client, { overwrite: true }), whole(['replayed', 'key']))
   t.equal(await marked(), '0-1')
 })
 
@@ -291,26 +292,26 @@ t.test('originals and marks need rights of their own, and a copy needs neither',
   const post = (offset: number, pending = false) =>
     http('POST', `/api/topics/failed/partitions/0/records/${offset}/replay`, { to: 'jobs', pending })
   const pendingPath = '/api/topics/failed/records?pending=true&details=true'
-  t.match(await command(alice, { again: true }), ['needs Read on topic jobs', 'replayed'])
+  t.match(await command(alice, { again: true }), whole(['needs Read on topic jobs', 'replayed']))
   t.match(await post(0), { status: 409, body: { detail: "Read on topic 'jobs'" } })
-  t.match(await post(1), { status: 200, body: [{ marked: false }] })
+  t.match(await post(1), whole({ status: 200, body: [{ marked: false }] }))
   await t.rejects(command(alice, {}), /Read on group lograft.replays.failed/)
   t.match(await http('GET', pendingPath), { status: 403 })
 
   await secured.allow('alice', [onGroup('Describe', 'lograft.replays.failed')])
   await t.rejects(command(alice, { pending: true }), /stopped before.*Read on group/)
   t.match(await post(1, true), { status: 403 })
-  t.match((await http('GET', pendingPath)).body, [
-    { details: { deadLetter: { headersOnly: true } } },
-    { offset: 1 },
-  ])
+  t.match(
+    (await http('GET', pendingPath)).body,
+    whole([{ details: { deadLetter: { headersOnly: true } } }, { offset: 1 }]),
+  )
 
   await secured.allow('alice', [onGroup('Read', 'lograft.replays.failed'), onTopic('Read', 'jobs')])
-  t.match(await post(0, true), { body: [{ offset: 3, marked: true }] })
+  t.match(await post(0, true), whole({ body: [{ offset: 3, marked: true }] }))
   t.match(await post(0, true), { status: 409, body: { title: 'Already replayed' } })
   t.strictSame((await http('GET', '/api/topics/failed/replays')).body, [
     { partition: 0, ranges: [{ from: 0, to: 1 }] },
   ])
-  t.match((await http('GET', pendingPath)).body, [{ offset: 1 }])
+  t.match((await http('GET', pendingPath)).body, whole([{ offset: 1 }]))
   t.strictSame(await command(alice, { pending: true }), ['replayed'])
 })

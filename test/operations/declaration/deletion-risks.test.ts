@@ -1,5 +1,6 @@
 // @slow starts a cluster
 import t from 'tap'
+import { whole } from '../../support/whole.ts'
 import { clientFor, clusterFor } from '../../testkit/embedded/fixture.ts'
 import { applierFor, topicsFile } from './fixture.ts'
 
@@ -76,22 +77,22 @@ const cases: [topic: string, configs: string, expected: RegExp[]][] = [
 t.test('a change needs a confirmation if it deletes more, or if the preview cannot tell', async (t) => {
   for (const [topic, configs, expected] of cases) {
     const found = await risks(topic, configs)
-    t.match(found, expected, `${topic}: ${configs}`)
+    t.match(found, whole(expected), `${topic}: ${configs}`)
     if (expected.length === 0) t.strictSame(found, [], `${topic}: ${configs}`)
   }
 })
 
 t.test('a pruned config is previewed with its default', async (t) => {
   t.strictSame(await risks('forever', ''), [])
-  t.match(await risks('forever', '', { prunes: true }), [/delete 3 records now/])
+  t.match(await risks('forever', '', { prunes: true }), whole([/delete 3 records now/]))
 })
 
 t.test('the default of a pruned limit follows the new policy', async (t) => {
   const prunes = { prunes: true }
-  t.match(await risks('capped', 'cleanup.policy: delete', prunes), [
-    /no longer protected/,
-    /unknown .* default of retention.ms/,
-  ])
+  t.match(
+    await risks('capped', 'cleanup.policy: delete', prunes),
+    whole([/no longer protected/, /unknown .* default of retention.ms/]),
+  )
   t.strictSame(await risks('idle-limit', 'cleanup.policy: [snapshot, delete]', prunes), [])
 })
 
@@ -99,7 +100,7 @@ t.test('more partitions for a topic with snapshots or compaction need a confirma
   const { topics } = await plan(
     topicsFile('{ name: ledger, partitions: 2 }', '{ name: compacted, partitions: 2 }'),
   )
-  t.match(topics, [{ risks: [/stop every table/] }, { risks: [/stop every table/] }])
+  t.match(topics, whole([{ risks: [/stop every table/] }, { risks: [/stop every table/] }]))
 })
 
 t.test('a snapshot from a clock that is ahead is not taken for a young one', async (t) => {
@@ -109,11 +110,11 @@ t.test('a snapshot from a clock that is ahead is not taken for a young one', asy
   const now = Date.now
   const { restore } = t.capture(Date, 'now', () => now() + 365 * 86_400_000)
   await client.snapshots.save({ topic: 'ahead', partition: 0, offset: 2, content: '3' }).finally(restore)
-  t.match(await risks('ahead', 'lograft.snapshot.undo.ms: 1d'), [/deleted sooner/])
+  t.match(await risks('ahead', 'lograft.snapshot.undo.ms: 1d'), whole([/deleted sooner/]))
 })
 
 t.test('a preview that fails is not taken for one that found nothing', async (t) => {
   cluster.faults.failRequests({ api: 'ListOffsets', topic: 'plain', error: 'POLICY_VIOLATION' })
-  t.match(await risks('plain', 'retention.ms: 1d'), [/^it is unknown which records this would delete/])
+  t.match(await risks('plain', 'retention.ms: 1d'), whole([/^it is unknown which records this would delete/]))
   t.strictSame(await risks('plain', 'retention.ms: 8d'), [], 'a longer retention needs no preview')
 })

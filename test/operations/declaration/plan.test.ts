@@ -1,6 +1,7 @@
 // @slow starts a cluster
 import t from 'tap'
 import { planLines } from '../../../src/tools/cli/plan-output.ts'
+import { whole } from '../../support/whole.ts'
 import { clientFor, clusterFor, valuesOf } from '../../testkit/embedded/fixture.ts'
 import { applierFor, fileWriter, mistakesOf, topicsFile } from './fixture.ts'
 
@@ -72,7 +73,11 @@ t.test('every mistake is found before the first change, and names its line', asy
     ],
   ]
   for (const [topics, expected] of cases)
-    t.match(mistakesOf(await plan(topicsFile('valid', ...topics))), expected, topics.join().slice(0, 60))
+    t.match(
+      mistakesOf(await plan(topicsFile('valid', ...topics))),
+      whole(expected),
+      topics.join().slice(0, 60),
+    )
   await t.rejects(admin.describeTopics(['valid']), { code: 'UNKNOWN_TOPIC_OR_PARTITION' })
 })
 
@@ -88,7 +93,7 @@ t.test('a new queue gets its group and dead letters, and pruning leaves what pro
   await admin.alterConfigs({ type: 'topic', name: 'jobs' }, { 'leader.replication.throttled.replicas': '*' })
   const bare = topicsFile('jobs', 'dlq.jobs', 'events')
   const changes = (await plan(bare, { prunes: true })).topics.flatMap(({ configs }) => configs)
-  t.match(changes, [{ name: 'segment.ms', to: null }])
+  t.match(changes, whole([{ name: 'segment.ms', to: null }]))
   t.strictSame(
     [await apply(bare), await apply(bare, { prunes: true }), await apply(bare, { prunes: true })],
     [0, 1, 0],
@@ -103,7 +108,7 @@ t.test('a queue that ends is pruned in the same run', async (t) => {
 
 t.test('a limit without effect is pointed out', async (t) => {
   const file = topicsFile('{ name: a, configs: { cleanup.policy: compact, retention.ms: 1d } }')
-  t.match((await plan(file)).topics, [{ notes: [/^retention\.ms=86400000 has no effect/] }])
+  t.match((await plan(file)).topics, whole([{ notes: [/^retention\.ms=86400000 has no effect/] }]))
 })
 
 t.test('the replicas that a reassignment adds for a while are no difference', async (t) => {
@@ -126,7 +131,7 @@ t.test('the replicas that a reassignment adds for a while are no difference', as
     await applierFor(t, mover).apply(topicsFile('{ name: moved, replicationFactor: 1 }'), { prunes: true }),
     0,
   )
-  t.match(await mover.admin().listPartitionReassignments(), [{ topic: 'moved' }])
+  t.match(await mover.admin().listPartitionReassignments(), whole([{ topic: 'moved' }]))
 })
 
 t.test('a cluster that starts with a file gets the queue that applying the file makes', async (t) => {
@@ -141,7 +146,10 @@ t.test('a cluster that starts with a file gets the queue that applying the file 
 
 t.test('a queue without the configs of its group is pointed out', async (t) => {
   await admin.createTopics([{ name: 'half', configs: { 'lograft.queue': true } }])
-  t.match((await plan(topicsFile('half'))).topics, [{ configs: [], notes: [/lograft queue create half/] }])
+  t.match(
+    (await plan(topicsFile('half'))).topics,
+    whole([{ configs: [], notes: [/lograft queue create half/] }]),
+  )
 })
 
 t.test('after a failure halfway, a second run makes the rest', async (t) => {
@@ -177,16 +185,16 @@ t.test(
       'seen2',
       '{ name: own2, configs: { lograft.queue: true } }',
     )
-    t.match(mistakesOf(await ann.plan(file)), [
-      /^line 3: .*TOPIC_AUTH/,
-      /^line 4: .*TOPIC_AUTH/,
-      /^line 5: .*GROUP_AUTH/,
-    ])
+    t.match(
+      mistakesOf(await ann.plan(file)),
+      whole([/^line 3: .*TOPIC_AUTH/, /^line 4: .*TOPIC_AUTH/, /^line 5: .*GROUP_AUTH/]),
+    )
     const checked = await ann.plan(file, { needsRights: false })
     t.strictSame([mistakesOf(checked), checked.topics.length], [[], 4])
-    t.match(mistakesOf(await ann.plan(topicsFile('hidden'), { needsRights: false })), [
-      /^line 2: .*TOPIC_AUTH/,
-    ])
+    t.match(
+      mistakesOf(await ann.plan(topicsFile('hidden'), { needsRights: false })),
+      whole([/^line 2: .*TOPIC_AUTH/]),
+    )
     t.equal(await ann.apply(topicsFile('own', 'seen')), 1)
   },
 )

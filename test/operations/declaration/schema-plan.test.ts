@@ -3,6 +3,7 @@
 import t from 'tap'
 import { SchemaRegistry } from '../../../client/client.ts'
 import { planLines } from '../../../src/tools/cli/plan-output.ts'
+import { whole } from '../../support/whole.ts'
 import { clientFor, clusterFor } from '../../testkit/embedded/fixture.ts'
 import { applierFor, mistakesOf, topicsFile } from './fixture.ts'
 
@@ -32,15 +33,18 @@ t.test('schemas with references are registered once, and serialize the records o
     '+ topic orders: 1 partition, replication factor 1, 1 record',
   ])
   t.strictSame([await apply(file), await apply(file)], [6, 0])
-  t.match(await registry.version('orders-value', 1), { references: [{ subject: 'item', version: 2 }] })
-  t.match(await cluster.records('orders', { encoding: 'schema' }), [{ value: { f: { f: 7 } } }])
+  t.match(await registry.version('orders-value', 1), whole({ references: [{ subject: 'item', version: 2 }] }))
+  t.match(await cluster.records('orders', { encoding: 'schema' }), whole([{ value: { f: { f: 7 } } }]))
 })
 
 t.test('an incompatible schema needs a level that allows it', async (t) => {
   await apply(schemasFile(`subject: s, ${record('S', 'int')}`))
   const changed = `subject: s, ${record('S', 'string')}`
   for (const level of ['', ', compatibility: FULL'])
-    t.match(mistakesOf(await plan(schemasFile(changed + level))), [/^line 2: .*incompatible.*version 1/])
+    t.match(
+      mistakesOf(await plan(schemasFile(changed + level))),
+      whole([/^line 2: .*incompatible.*version 1/]),
+    )
   t.equal(await apply(schemasFile(`${changed}, compatibility: NONE`)), 2)
   t.equal(await apply(schemasFile(`${changed}, compatibility: FULL`)), 1, 'only the level differs')
 })
@@ -58,6 +62,6 @@ t.test('a mistake in a later schema or in a record registers nothing', async (t)
       /^line 4: .*does not match/,
     ],
   ]
-  for (const [file, expected] of cases) t.match(mistakesOf(await plan(file)), [expected])
+  for (const [file, expected] of cases) t.match(mistakesOf(await plan(file)), whole([expected]))
   t.notOk((await registry.subjects()).includes('t-value'))
 })

@@ -4,6 +4,7 @@ import t from 'tap'
 import { Writer } from '../../../src/base/writer.ts'
 import { Metadata } from '../../../src/protocol/apis/metadata.ts'
 import { kafkaJars, nextKafkaJars } from '../../support/java.ts'
+import { whole } from '../../support/whole.ts'
 import { missing } from '../../wire/clients.ts'
 import { formatGolden, fromJson, goldenDirectory, readGolden } from '../golden.ts'
 import { record, servedSlots } from './recorder.ts'
@@ -19,11 +20,14 @@ t.test('the recorder reproduces every golden file from its values', { skip }, as
 
 t.test('a new version gets samples, which lograft encodes as Kafka does', { skip }, async (t) => {
   const recorded = record([], [{ file: 'metadata.tsv', direction: 'response', version: 12 }])
-  t.match(recorded, [
-    { variant: 'filled', json: { clusterId: String, brokers: [{ rack: String }, { rack: String }] } },
-    { variant: 'null', json: { clusterId: null } },
-    { variant: 'default', json: null },
-  ])
+  t.match(
+    recorded,
+    whole([
+      { variant: 'filled', json: { clusterId: String, brokers: [{ rack: String }, { rack: String }] } },
+      { variant: 'null', json: { clusterId: null } },
+      { variant: 'default', json: null },
+    ]),
+  )
   for (const { json, bytes } of recorded) {
     if (json === null) continue
     const writer = new Writer()

@@ -8,6 +8,7 @@ import { VirtualClock } from '../../../src/testkit/world/virtual-clock.ts'
 import { ManualClock } from '../../server/world.ts'
 import { Node } from '../../support/node.ts'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 
 const settings = { 'remote.log.storage.system.enable': true, 'lograft.remote.url': 'file:///srv/tier' }
 
@@ -24,8 +25,8 @@ t.test('a store that is down or silent gets a warning, and one that works is lef
     return events
   }
   t.strictSame(await check('up'), [])
-  t.match(await check('down'), [{ event: 'remote.store.unreachable', message: /the store is down/ }])
-  t.match(await check('hanging'), [{ level: 'warn', message: /no response within 5 s/ }])
+  t.match(await check('down'), whole([{ event: 'remote.store.unreachable', message: /the store is down/ }]))
+  t.match(await check('hanging'), whole([{ level: 'warn', message: /no response within 5 s/ }]))
 })
 
 t.test('a broker does not start with a store that refuses it, and does with one that fails', async (t) => {

@@ -4,6 +4,7 @@
 import t from 'tap'
 import { StoreFaulted } from '../../../src/io/object-store.ts'
 import { uploadedEnd } from '../../../src/log/state/manifest.ts'
+import { whole } from '../../support/whole.ts'
 import { intervalMs, perSegment, TieredCluster } from './fixture.ts'
 
 for (const restarts of [false, true]) {
@@ -40,7 +41,10 @@ t.test('a store that is emptied under a running leader gets no upload, and cause
     await tier.produce(4 * perSegment)
     await cluster.pass(10 * intervalMs)
     t.strictSame([tier.leader.localStart, tier.store.objects.size], [localStart, 0])
-    t.match(cluster.eventsOf(1, 'remote.upload.failed'), [{ level: 'error', message: /lacks objects/ }])
+    t.match(
+      cluster.eventsOf(1, 'remote.upload.failed'),
+      whole([{ level: 'error', message: /lacks objects/ }]),
+    )
     for (const [key, content] of objects) tier.store.objects.set(key, content)
     await tier.settle()
     t.strictSame([await tier.recordsOn(), tier.copyKeys.length], [tier.sent, 1])
@@ -70,6 +74,6 @@ t.test('a broker without a store completes the end of tiering', (t) =>
     await tier.startWith(1, { 'remote.log.storage.system.enable': false })
     await cluster.until(() => tier.leader.start > 0)
     t.strictSame(await cluster.consume('orders'), tier.sent.slice(3 * perSegment))
-    t.match(cluster.eventsOf(1, 'remote.disabled'), [{ message: /remain in the object store/ }])
+    t.match(cluster.eventsOf(1, 'remote.disabled'), whole([{ message: /remain in the object store/ }]))
   }),
 )

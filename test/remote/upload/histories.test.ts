@@ -7,6 +7,7 @@ import { discardHistories } from '../../../src/broker/discard-histories.ts'
 import { uploadedEnd } from '../../../src/log/state/manifest.ts'
 import { listHistories } from '../../../src/remote/histories.ts'
 import { values } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 import { recover } from '../../tools/recovery/offline.ts'
 import { perSegment, TieredCluster } from './fixture.ts'
 
@@ -109,7 +110,7 @@ t.test('shared objects outlive their retention until the history of a stopped co
     t.strictSame(await restorableEnds(tier), [7 * perSegment, 5 * perSegment])
     const [own] = await historiesOf(tier)
     await t.rejects(discard(tier, { history: { 0: own?.id ?? 0 } }), { message: /offers no history/ })
-    t.match(await discard(tier, { dryRun: true }), [{ partition: 0, endOffset: 5 * perSegment }])
+    t.match(await discard(tier, { dryRun: true }), whole([{ partition: 0, endOffset: 5 * perSegment }]))
     const named = (await historiesOf(tier)).map(({ id }) => ({ partition: 0, id }))
     await t.rejects(
       discardHistories(tier.broker(1), tier.topicId, named, (name) => name !== 'orders'),
@@ -166,7 +167,7 @@ t.test('a recovery reports the longer history, which outlives retention and the 
     await recover(cluster.clock, [cluster.machine(survivor)])
     await tier.start(survivor)
     await tier.settle()
-    t.match(cluster.eventsOf(survivor, 'remote.history.lost'), [{ message: /offsets \[0, 21\)/ }])
+    t.match(cluster.eventsOf(survivor, 'remote.history.lost'), whole([{ message: /offsets \[0, 21\)/ }]))
     await tier.deleteRecords(-1)
     await cluster.pass(8000)
     await cluster.withClient((client) => client.admin().deleteTopics(['orders']))
@@ -190,7 +191,7 @@ t.test('the history of a recovery is the latest, even if the lost brokers had cl
     await cluster.pass(10_000)
     t.match(
       (await historiesOf(tier)).map(({ id }) => id === tier.manifest.ownedEpoch),
-      [false, true],
+      whole([false, true]),
     )
   }),
 )

@@ -4,6 +4,7 @@
 import t from 'tap'
 import { uploadedEnd } from '../../../src/log/state/manifest.ts'
 import { SimulatedCluster, values } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 import { intervalMs, perSegment, TieredCluster, tieredSettings } from './fixture.ts'
 
 t.test('brokers that each have a store of their own keep the records of replicated partitions', (t) => {
@@ -19,7 +20,10 @@ t.test('brokers that each have a store of their own keep the records of replicat
     await cluster.pass(4 * intervalMs)
     const eventsOf = (name: string) => cluster.events.filter(({ event }) => event === name)
     t.strictSame([...new Set(eventsOf('remote.uploaded').map(({ partition }) => partition))], ['single-0'])
-    t.match(eventsOf('remote.upload.failed'), [{ level: 'error', message: /only 1 of its 3 replicas/ }])
+    t.match(
+      eventsOf('remote.upload.failed'),
+      whole([{ level: 'error', message: /only 1 of its 3 replicas/ }]),
+    )
     cluster.machine((await cluster.leaderNamedBy(1, 'orders')) ?? -1).kill()
     t.equal((await cluster.consume('orders')).length, sent.length)
   })
@@ -36,9 +40,10 @@ t.test('a store without the objects of a partition gets no upload, and causes no
     await tier.produce(4 * perSegment)
     await cluster.pass(4 * intervalMs)
     t.strictSame([tier.leader.localStart, tier.keys], [localStart, []])
-    t.match(cluster.eventsOf(1, 'remote.upload.failed'), [
-      { level: 'error', message: /lograft\.remote\.url/ },
-    ])
+    t.match(
+      cluster.eventsOf(1, 'remote.upload.failed'),
+      whole([{ level: 'error', message: /lograft\.remote\.url/ }]),
+    )
 
     await tier.alter({ 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' })
     await cluster.until(() => tier.manifest.entries.length === 0)

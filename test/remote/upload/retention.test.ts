@@ -4,6 +4,7 @@
 import t from 'tap'
 import { uploadedEnd } from '../../../src/log/state/manifest.ts'
 import { noStoreFaults } from '../../../src/testkit/world/sim-object-store.ts'
+import { whole } from '../../support/whole.ts'
 import { intervalMs, perSegment, TieredCluster } from './fixture.ts'
 
 /** The size of a full segment. */
@@ -114,7 +115,10 @@ t.test('redpanda#29674: tiering that is turned on later evicts nothing before it
     await tier.alter({ 'remote.storage.enable': 'true' })
     await cluster.pass(3000)
     t.equal(tier.leader.localStart, 0)
-    t.match(cluster.eventsOf(1, 'remote.upload.failed'), [{ level: 'error', message: /access denied/ }])
+    t.match(
+      cluster.eventsOf(1, 'remote.upload.failed'),
+      whole([{ level: 'error', message: /access denied/ }]),
+    )
     tier.setFaults({ state: 'up' })
     await tier.settle()
     t.strictSame(await tier.recordsOn(), tier.sent)

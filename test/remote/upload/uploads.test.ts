@@ -5,6 +5,7 @@ import t from 'tap'
 import { uploadedEnd } from '../../../src/log/state/manifest.ts'
 import { readFooter } from '../../../src/remote/object-format.ts'
 import { noStoreFaults } from '../../../src/testkit/world/sim-object-store.ts'
+import { whole } from '../../support/whole.ts'
 import { intervalMs, perSegment, TieredCluster } from './fixture.ts'
 
 t.test('closed segments are uploaded within the interval, and evicted on every replica', (t) =>
@@ -61,7 +62,7 @@ t.test(
       })
       await cluster.until(() => tier.leader.localStart > 2 * perSegment)
       const [, second] = (await tier.objectsOf(tier.manifest)).filter(({ kind }) => kind === 'records')
-      t.match(second && (await readFooter(tier.store, second)).aborted, [{ firstOffset: perSegment }])
+      t.match(second && (await readFooter(tier.store, second)).aborted, whole([{ firstOffset: perSegment }]))
     }),
 )
 
@@ -108,7 +109,10 @@ t.test('while the store is down the records stay, retries back off, and an event
     await cluster.pass(20_000)
     t.ok(calls.list + calls.put - before <= 25, 'about one request a second')
     t.equal(tier.leader.localStart, 0)
-    t.match(cluster.eventsOf(1, 'remote.upload.failed'), [{ level: 'warn', message: /orders-0 .* is down/ }])
+    t.match(
+      cluster.eventsOf(1, 'remote.upload.failed'),
+      whole([{ level: 'warn', message: /orders-0 .* is down/ }]),
+    )
     t.equal(cluster.eventsOf(1, 'remote.upload.failed').length, 1)
     t.match(metrics(), { failingPartitions: 1, uploadedObjects: 0 })
     const backlogBytes = metrics()?.topics.get('orders')?.backlogBytes

@@ -7,6 +7,7 @@ import { parseScramUsers } from '../../../src/security/authentication/configured
 import { createClient } from '../../client/create-client.ts'
 import { Client } from '../../server/fixture.ts'
 import { RealTimeCluster } from '../../support/real-time-cluster.ts'
+import { whole } from '../../support/whole.ts'
 import { authenticate, logIn, scramFinal } from './fixture.ts'
 
 const mechanism = 'SCRAM-SHA-256'
@@ -95,11 +96,11 @@ t.test('an operator who has deleted all users gets back in by a reset', async (t
   await brokers.stop(1)
   await brokers.start(1)
   t.notOk(await accepts(brokers, 1, 'admin', 'first'))
-  t.match(brokers.eventsOf(1, 'scram.no.users'), [{ message: /lograft.scram.reset.users/ }])
+  t.match(brokers.eventsOf(1, 'scram.no.users'), whole([{ message: /lograft.scram.reset.users/ }]))
   await brokers.stop(1)
   await brokers.start(1, {
     set: { 'lograft.scram.reset.users': `${mechanism}=[name=admin,password=rescue]` },
   })
   t.ok(await accepts(brokers, 1, 'admin', 'rescue'))
-  t.match(brokers.eventsOf(1, 'scram.reset'), [{ level: 'warn', message: /"admin".*remove/ }])
+  t.match(brokers.eventsOf(1, 'scram.reset'), whole([{ level: 'warn', message: /"admin".*remove/ }]))
 })

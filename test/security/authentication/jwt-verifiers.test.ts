@@ -3,6 +3,7 @@ import t from 'tap'
 import { Refused } from '../../../src/base/errors.ts'
 import { turns } from '../../server/world.ts'
 import type { SettingValues } from '../../support/settings.ts'
+import { whole } from '../../support/whole.ts'
 import {
   bearerMessage,
   keySetOf,
@@ -85,7 +86,7 @@ t.test(
     t.equal(await verify(first.sign(own)), 'User:eve@example.com')
     t.equal(await verify(first.sign({ ...own, exp: nowS })), 'the token has expired')
     t.match(await verify(first.sign({ ...own, aud })), /expected.audience is not set/)
-    t.match(events, [{ event: 'authentication.weak', message: /expected.audience/ }])
+    t.match(events, whole([{ event: 'authentication.weak', message: /expected.audience/ }]))
   },
 )
 
@@ -187,7 +188,7 @@ t.test('a withdrawn key ends at the refresh, and an outage keeps the previous ke
   await turns()
   t.match(
     events,
-    Array(3).fill({ event: 'authentication.keys.unavailable', message: /previous keys stay in use/ }),
+    whole(Array(3).fill({ event: 'authentication.keys.unavailable', message: /previous keys stay in use/ })),
   )
 })
 

@@ -17,6 +17,7 @@ import { SimDisk } from '../../../src/testkit/world/sim-disk.ts'
 import { Client } from '../../server/fixture.ts'
 import { settingsOf } from '../../support/settings.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import {
   authenticate,
   bearerMessage,
@@ -182,7 +183,10 @@ t.test('re-authentication keeps the principal and the mechanism', async (t) => {
     `${failed}Cannot change principals during re-authentication from User.ann: User.bob`,
     false,
   ])
-  t.match(await again('SCRAM-SHA-256', 'n,,n=cat,r=abc'), [/^closed|^SASL_AUTHENTICATION_FAILED/, false])
+  t.match(
+    await again('SCRAM-SHA-256', 'n,,n=cat,r=abc'),
+    whole([/^closed|^SASL_AUTHENTICATION_FAILED/, false]),
+  )
 })
 
 t.test('credentials are altered and described', async (t) => {

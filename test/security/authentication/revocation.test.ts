@@ -10,6 +10,7 @@ import type { Client } from '../../server/fixture.ts'
 import { SecuredBrokers } from '../../services/http/access/secured.ts'
 import { openTail } from '../../services/http/access/tail.ts'
 import { basic } from '../../services/http/send.ts'
+import { whole } from '../../support/whole.ts'
 import { authenticate, logIn, scramFinal } from './fixture.ts'
 
 const mechanism = 'SCRAM-SHA-256'
@@ -85,7 +86,7 @@ t.test('a user who deletes itself gets the response', async (t) => {
     await setPassword('root', 'secret')
     const root = await signIn(t, id, 'root', 'secret')
     root.ask(AlterUserScramCredentials, 0, { deletions: [{ name: 'root', mechanism: 1 }], upsertions: [] })
-    t.match((await root.answer(AlterUserScramCredentials, 0))?.response.results, [{ errorCode: 0 }])
+    t.match((await root.answer(AlterUserScramCredentials, 0))?.response.results, whole([{ errorCode: 0 }]))
     t.equal(await root.frame(), null)
   }
 })

@@ -1,5 +1,6 @@
 import t from 'tap'
 import type { SettingValues } from '../../support/settings.ts'
+import { whole } from '../../support/whole.ts'
 import {
   kafkaSecurity,
   keySetOf,
@@ -192,7 +193,7 @@ t.test('settings of SASL are not checked where no listener uses it', async (t) =
 t.test('unsigned tokens cause a warning, and HTTP accepts them only by its own settings', async (t) => {
   const token = unsecuredToken({ sub: 'eve', exp: 2e9 })
   const inherited = await openAuthentication(saslSettings)
-  t.match(inherited.events, [{ event: 'authentication.weak', message: /without a signature/ }])
+  t.match(inherited.events, whole([{ event: 'authentication.weak', message: /without a signature/ }]))
   await t.rejects(inherited.authenticator.verifyToken(token), { code: 'SASL_AUTHENTICATION_FAILED' })
   const { authenticator } = await openAuthentication({
     ...saslSettings,

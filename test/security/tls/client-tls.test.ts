@@ -6,6 +6,7 @@ import t, { type Test } from 'tap'
 import type { TlsOptions } from '../../../client/base/tls.ts'
 import { Client } from '../../../client/client.ts'
 import { CertificateAuthority } from '../../support/certificates.ts'
+import { whole } from '../../support/whole.ts'
 import {
   bootstrapOf,
   inlineStores,
@@ -39,7 +40,10 @@ t.test('records of all sizes pass unchanged, although released buffers are overw
   for await (const { value } of client.consumer({ topics: ['sizes'], from: 'beginning', stopAtEnd: true }))
     received.push(Buffer.from(value ?? ''))
   t.ok(Buffer.concat(received).equals(Buffer.concat(values)))
-  t.match(broker.figures().certificates, [{ listener: 'SSL', store: 'keystore', subject: 'CN=broker' }, {}])
+  t.match(
+    broker.figures().certificates,
+    whole([{ listener: 'SSL', store: 'keystore', subject: 'CN=broker' }, {}]),
+  )
 })
 
 t.test('records that are read while the response is sent pass unchanged', async (t) => {
@@ -222,7 +226,7 @@ t.test(
     const path = fileURLToPath(new URL('../../../../test/security/tls/openssl/dsa.pem', import.meta.url))
     const listeners = 'PLAINTEXT://127.0.0.1:0,SSL://127.0.0.1:0'
     const { broker, events } = await start(t, { listeners, 'ssl.keystore.location': path })
-    t.match(events.named('tls.key.unsupported'), [/listener SSL has a DSA key.*-keyalg RSA/])
+    t.match(events.named('tls.key.unsupported'), whole([/listener SSL has a DSA key.*-keyalg RSA/]))
     t.strictSame(await clientOf(t, broker.bootstrap, false).admin().listTopics(), [])
   },
 )
@@ -262,16 +266,17 @@ t.test('settings of TLS that no port uses are reported', async (t) => {
     'ssl.client.auth': 'required',
     'listener.name.ssl.ssl.cipher.suites': '',
   })
-  t.match(events.named('config.ignored'), [
-    /no open port that uses TLS: ssl.client.auth, listener.name.ssl.ssl.cipher.suites$/,
-  ])
+  t.match(
+    events.named('config.ignored'),
+    whole([/no open port that uses TLS: ssl.client.auth, listener.name.ssl.ssl.cipher.suites$/]),
+  )
   t.strictSame((await start(t, ssl)).events.named('config.ignored'), [])
 })
 
 t.test("HTTP's ssl.client.auth is in use although HTTP has the certificates of a listener", async (t) => {
   const settings = { ...ssl, 'listener.name.http.ssl.client.auth': 'requested' }
   t.strictSame((await start(t, settings, { http: { port: 0 } })).events.named('config.ignored'), [])
-  t.match((await start(t, settings)).events.named('config.ignored'), [/http.ssl.client.auth$/])
+  t.match((await start(t, settings)).events.named('config.ignored'), whole([/http.ssl.client.auth$/]))
 })
 
 t.test(
@@ -283,7 +288,7 @@ t.test(
       'listener.name.ssl.ssl.trustmanager.algorithm',
     ]) {
       await t.rejects(launch(t, { ...ssl, [name]: 'Spiffe' }).started, /'Spiffe' would be ignored/, name)
-      t.match((await start(t, { [name]: 'Spiffe' })).events.named('config.ignored'), [name])
+      t.match((await start(t, { [name]: 'Spiffe' })).events.named('config.ignored'), whole([name]))
     }
     const harmless = { 'security.providers': '', 'listener.name.other.ssl.trustmanager.algorithm': 'Spiffe' }
     await t.resolves(start(t, { ...ssl, ...harmless }))

@@ -14,6 +14,7 @@ import { ManualClock, turns } from '../../server/world.ts'
 import { CertificateAuthority } from '../../support/certificates.ts'
 import { isPoisoned, PoisonedBuffers } from '../../support/poisoned-buffers.ts'
 import { settingsOf } from '../../support/settings.ts'
+import { whole } from '../../support/whole.ts'
 import { Events, inlineStores, plainSocket, tlsSocket, whenClosed } from './fixture.ts'
 
 const ca = new CertificateAuthority()
@@ -57,7 +58,7 @@ t.test('incomplete handshakes are bounded in number and time', async (t) => {
   await turns()
   await clock.advance(handshakeTimeoutMs)
   await Promise.all(sockets.map(whenClosed))
-  t.match(events.named('failed'), [/oldest/, /not complete after 10000 ms/, /not complete/])
+  t.match(events.named('failed'), whole([/oldest/, /not complete after 10000 ms/, /not complete/]))
   await whenClosed(await begin([0x16, 3, 1, 0, 4, 99, 0, 0, 0]))
   t.match(await events.next('failed', /unexpected/), /unexpected message/)
   t.equal(events.named('failed').length, 4)

@@ -11,6 +11,7 @@ import { TlsContexts } from '../../../src/security/tls/tls-contexts.ts'
 import { CertificateAuthority, type Identity } from '../../support/certificates.ts'
 import { freePorts } from '../../support/ports.ts'
 import { type SettingValues, settingsOf } from '../../support/settings.ts'
+import { whole } from '../../support/whole.ts'
 import { Events, inlineStores, launch, temporaryDirectory, tlsSocket } from './fixture.ts'
 
 const ca = new CertificateAuthority()
@@ -175,7 +176,7 @@ t.test('a broker uses TLS already while it repairs its metadata log', async (t) 
   writeFileSync(segment, readFileSync(segment, 'latin1').replace('orders', 'ORDERS'), 'latin1')
   const repaired = run(2, withTls(one))
   await repaired.started
-  t.match(repaired.events.named('cluster.log.damaged'), [/asks the others/])
+  t.match(repaired.events.named('cluster.log.damaged'), whole([/asks the others/]))
 })
 
 t.test('TLS and the secret are turned on by rolling restarts', async (t) => {
@@ -237,7 +238,7 @@ t.test('a renewal that other brokers would refuse is not used', async (t) => {
     identity.save(directory, 'broker')
     contexts.reload()
   }
-  t.match(events.named('tls.reloaded'), [/CN=one/, /CN=two/])
+  t.match(events.named('tls.reloaded'), whole([/CN=one/, /CN=two/]))
 })
 
 t.test('AlterConfigs rejects a keystore that other brokers would refuse', async (t) => {

@@ -6,6 +6,7 @@ import { reloadIntervalMs, TlsContexts } from '../../../src/security/tls/tls-con
 import { ManualClock } from '../../server/world.ts'
 import { CertificateAuthority, type CertificateOptions } from '../../support/certificates.ts'
 import { type SettingValues, settingsOf } from '../../support/settings.ts'
+import { whole } from '../../support/whole.ts'
 import { Events, temporaryDirectory } from './fixture.ts'
 
 const dayMs = 86_400_000
@@ -57,13 +58,13 @@ t.test('a changed file is used, and a bad one keeps the previous context and war
     await poll()
     await poll()
   }
-  t.match(events.named('tls.reload.failed'), [/keeps its previous certificates.*has no end/, /ENOENT/])
+  t.match(events.named('tls.reload.failed'), whole([/keeps its previous certificates.*has no end/, /ENOENT/]))
   t.equal(events.all.length, 2)
   t.equal(context.secureContext, first)
   renew({ subject: 'CN=second' })
   await poll()
   t.strictSame([context.subject, reloads], ['CN=second', 1])
-  t.match(events.named('tls.reloaded'), [/CN=second, valid until/])
+  t.match(events.named('tls.reloaded'), whole([/CN=second, valid until/]))
 })
 
 t.test('a new certificate is used only while it is valid', async (t) => {
@@ -73,7 +74,10 @@ t.test('a new certificate is used only while it is valid', async (t) => {
   renew({ subject: 'CN=early', ...period((1.5 * reloadIntervalMs) / dayMs, 365) })
   await poll()
   t.equal(context.subject, 'CN=first')
-  t.match(events.named('tls.reload.failed'), [/CN=expired is valid only from/, /CN=early is valid only from/])
+  t.match(
+    events.named('tls.reload.failed'),
+    whole([/CN=expired is valid only from/, /CN=early is valid only from/]),
+  )
   await poll()
   t.equal(context.subject, 'CN=early')
 })
@@ -83,7 +87,7 @@ t.test('ssl.allow.dn.changes=false also applies to a file that is replaced', asy
   renew({ subject: 'CN=second' })
   await poll()
   t.equal(context.subject, 'CN=first')
-  t.match(events.named('tls.reload.failed'), [/'ssl.allow.dn.changes' is false/])
+  t.match(events.named('tls.reload.failed'), whole([/'ssl.allow.dn.changes' is false/]))
   renew({ subject: 'CN=first' })
   await poll()
   t.equal(events.named('tls.reloaded').length, 1)
@@ -91,10 +95,13 @@ t.test('ssl.allow.dn.changes=false also applies to a file that is replaced', asy
 
 t.test('expiry is measured, announced and reported', async (t) => {
   const { contexts, clock, events, poll } = await open(t, [-100, (2.5 * reloadIntervalMs) / dayMs])
-  t.match(contexts.expiries, [
-    { listener: 'SSL', store: 'keystore', subject: 'CN=first' },
-    { listener: 'SSL', store: 'truststore', subject: 'CN=root' },
-  ])
+  t.match(
+    contexts.expiries,
+    whole([
+      { listener: 'SSL', store: 'keystore', subject: 'CN=first' },
+      { listener: 'SSL', store: 'truststore', subject: 'CN=root' },
+    ]),
+  )
   t.ok(Math.abs((contexts.expiries[0]?.expiresMs ?? 0) - clock.now() - 2.5 * reloadIntervalMs) <= 1000)
   for (let polls = 0; polls < 5; polls++) await poll()
   t.strictSame(

@@ -13,6 +13,7 @@ import { batchOf } from '../../handlers/fixture.ts'
 import { entryOf } from '../../handlers/security/quota-cases.ts'
 import { Node, type NodeClient } from '../../support/node.ts'
 import type { SettingValues } from '../../support/settings.ts'
+import { whole } from '../../support/whole.ts'
 import { turns } from '../world.ts'
 
 const rate = 100_000
@@ -108,7 +109,7 @@ t.test('a throttled produce gets its response at once, and its connection waits 
   await setQuotas(node, { producer_byte_rate: 1000 })
   const client = await node.connect()
   const { throttleTimeMs, responses } = await client.ask(Produce, produceRequest(-1))
-  t.match(responses, [{ partitionResponses: [{ errorCode: 0, baseOffset: 0 }] }])
+  t.match(responses, whole([{ partitionResponses: [{ errorCode: 0, baseOffset: 0 }] }]))
   t.ok(throttleTimeMs > 9000 && throttleTimeMs < 9200, `${throttleTimeMs} ms`)
   const served = client.metadata(['a']).then(() => node.clock.monotonic())
   await node.clock.advance(throttleTimeMs - 1)
@@ -116,7 +117,7 @@ t.test('a throttled produce gets its response at once, and its connection waits 
   t.equal(await served, throttleTimeMs)
   t.match(
     node.events.filter(({ event }) => event === 'quota.throttled'),
-    [{ message: /^user 'ANONYMOUS' exceeds producer_byte_rate=1000 / }],
+    whole([{ message: /^user 'ANONYMOUS' exceeds producer_byte_rate=1000 / }]),
   )
 })
 
@@ -228,7 +229,7 @@ t.test('mutations beyond the quota are rejected, or carried out and muted for ol
     ],
   )
   const automatic = { throttleTimeMs: 0, topics: [{ errorCode: 3, topicId: zeroUuid }] }
-  t.match(await node.metadata(['automatic'], true), automatic)
+  t.match(await node.metadata(['automatic'], true), whole(automatic))
   t.strictSame(
     [await create({ d: 1 }, 5), await grow(2), await remove(4)],
     [

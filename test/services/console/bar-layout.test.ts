@@ -1,5 +1,6 @@
 /** Tests where the retention timeline draws segments and offsets. */
 import t from 'tap'
+import { whole } from '../../support/whole.ts'
 import { importConsole } from './import-console.ts'
 
 interface Block {
@@ -32,11 +33,14 @@ const threeSegments = [
 
 t.test('segments and offsets are placed by time', async (t) => {
   const blocks = blocksFor(threeSegments)
-  t.hasStrict(blocks, [
-    { left: 0, right: 0.25 },
-    { left: 0.5, right: 0.75 },
-    { left: 0.75, right: 0.875 },
-  ])
+  t.hasStrict(
+    blocks,
+    whole([
+      { left: 0, right: 0.25 },
+      { left: 0.5, right: 0.75 },
+      { left: 0.75, right: 0.875 },
+    ]),
+  )
   t.strictSame(
     [0, 15, 30].map((offset) => positionOfOffset(blocks, offset)),
     [0, 0.625, 0.875],
@@ -48,10 +52,10 @@ t.test('a burst of segments is drawn as one visible block for each state', async
   const [deleted, kept, ...others] = blocksFor(burst, { deletion: { logStart: 5000 } })
   t.hasStrict(
     [deleted, kept],
-    [
+    whole([
       { state: 'deleted', right: kept?.left },
       { state: 'kept', right: 1 },
-    ],
+    ]),
   )
   t.ok((deleted?.left ?? 1) < 0.98)
   t.strictSame(others, [])

@@ -7,6 +7,7 @@ import { onGroup, onTopic } from '../../../src/protocol/acl.ts'
 import { startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { notInstalled } from '../../install/cache.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { passwordOf, SecuredBrokers } from '../http/access/secured.ts'
 import { type ConsoleTab, chromiumPath, launchBrowser, phone } from './browser.ts'
 import { openTab } from './tasks/context.ts'
@@ -134,13 +135,16 @@ t.test(
     await tab.button('Sign in').click()
     await until('the counts', async () => (await tab.rows('Queues')).join() === 'mails,0,1,2,0,1')
     await tab.link('mails').click()
-    t.match(await tab.rows('Ready jobs', 'ada'), [['0', '3', /"to": ?"ada"/, '0', '–']])
+    t.match(await tab.rows('Ready jobs', 'ada'), whole([['0', '3', /"to": ?"ada"/, '0', '–']]))
     await tab.link('Delayed').click()
     await tab.sees('tomorrow')
-    t.match(await tab.rows('Delayed jobs', 'retried'), [
-      ['0', '1', 'retried', /^in [\d.]+ min/, '1', /<b>no<\/b> server/],
-      ['0', '2', 'tomorrow', /^in (24 h|1 d)/, '0', '–'],
-    ])
+    t.match(
+      await tab.rows('Delayed jobs', 'retried'),
+      whole([
+        ['0', '1', 'retried', /^in [\d.]+ min/, '1', /<b>no<\/b> server/],
+        ['0', '2', 'tomorrow', /^in (24 h|1 d)/, '0', '–'],
+      ]),
+    )
     await tab.page.locator('.legend b:text-is("1")').waitFor()
     await tab.link('Failed').click()
     t.match((await tab.rows('Dead letters')).join(), /not an address.*rejected/)

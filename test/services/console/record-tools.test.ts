@@ -6,6 +6,7 @@ import { onGroup, onTopic } from '../../../src/protocol/acl.ts'
 import { notInstalled } from '../../install/cache.ts'
 import { binaryContent, contentsOf, failureHeaders } from '../../support/dead-letters.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { passwordOf, SecuredBrokers } from '../http/access/secured.ts'
 import { startHttp } from '../http/fixture.ts'
 import { type ConsoleTab, chromiumPath, launchBrowser, phone } from './browser.ts'
@@ -64,7 +65,7 @@ t.test('dead letters show their reasons, and the chosen ones are replayed in ord
   const tab = await open(t, 'topics/failed')
   t.match(
     (await tab.rows('Dead letters')).map((row) => row[4]),
-    ['Cannot be replayed', 'No reason given', markup, 'mailbox full'],
+    whole(['Cannot be replayed', 'No reason given', markup, 'mailbox full']),
   )
   await tab.field('Select this page').check()
   await tab.field('Select offset 1 of partition 0').uncheck()

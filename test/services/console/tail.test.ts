@@ -1,6 +1,7 @@
 // @slow
 /** The console's live tail against a broker, without a browser. */
 import t from 'tap'
+import { whole } from '../../support/whole.ts'
 import { startHttp } from '../http/fixture.ts'
 import { importConsole } from './import-console.ts'
 
@@ -26,10 +27,7 @@ t.test('a live tail delivers records, also one that spans many reads', async (t)
     },
   })
   await t.rejects(following, { name: 'AbortError' })
-  t.match(
-    records,
-    values.map((value, offset) => ({ offset, value })),
-  )
+  t.match(records, whole(values.map((value, offset) => ({ offset, value }))))
 })
 
 t.test('a tail that is refused fails with the reason of the broker', async (t) => {

@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import t from 'tap'
 import { RealTimeCluster } from '../../support/real-time-cluster.ts'
+import { whole } from '../../support/whole.ts'
 
 const ids = [1, 2, 3]
 const brokers = new RealTimeCluster({ settings: { 'lograft.election.timeout.ms': 1500 } })
@@ -49,8 +50,8 @@ t.test('every broker produces, appends conditionally and reads, wherever the lea
     await request(id, '/api/topics/orders/records', { value: `if ${id}` }, { 'if-match': `"${2 * id - 1}"` })
   }
   const expected = ids.flatMap((id) => [{ value: `plain ${id}` }, { value: `if ${id}` }])
-  for (const id of ids) t.match(await request(id, '/api/topics/orders/records'), expected)
-  t.match(await request(2, '/api/groups'), { items: [] })
+  for (const id of ids) t.match(await request(id, '/api/topics/orders/records'), whole(expected))
+  t.match(await request(2, '/api/groups'), whole({ items: [] }))
   t.equal(dialed, 0)
 })
 
@@ -61,7 +62,10 @@ t.test('every broker serves the registry, and validates records against it', asy
     t.hasStrict(await request(id, `/subjects/s${id}/versions`, { schema }), { id, version: 1 })
   }
   await request(other, '/subjects/checked-value/versions', { schema: '"null"' })
-  t.match(await request(other, '/api/topics/checked/records', { value: '\0\0\0\0\x04' }), [{ offset: 0 }])
+  t.match(
+    await request(other, '/api/topics/checked/records', { value: '\0\0\0\0\x04' }),
+    whole([{ offset: 0 }]),
+  )
   await t.rejects(
     request(other, '/api/topics/checked/records', { value: '\0\0\0\0\x01' }),
     /400.*not registered/,
@@ -111,7 +115,10 @@ t.test('forwarded requests find the next leader when a broker stops', async (t) 
   await request(other, '/api/topics/moving/records', { value: 'before' }, { 'if-match': '"0"' })
   await brokers.stop(leader)
   await request(other, '/api/topics/moving/records', { value: 'after' }, { 'if-match': '"1"' })
-  t.match(await request(other, '/api/topics/moving/records'), [{ value: 'before' }, { value: 'after' }])
+  t.match(
+    await request(other, '/api/topics/moving/records'),
+    whole([{ value: 'before' }, { value: 'after' }]),
+  )
   t.equal(dialed, 0)
   t.strictSame(
     brokers.events.filter(({ level, event }) => level === 'error' || event === 'peer.frame'),

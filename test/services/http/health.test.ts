@@ -5,6 +5,7 @@ import { apiHandlers } from '../../../src/handlers/table.ts'
 import { nodeWorld } from '../../../src/io/node-world.ts'
 import { freePort } from '../../support/ports.ts'
 import { RealTimeCluster } from '../../support/real-time-cluster.ts'
+import { whole } from '../../support/whole.ts'
 import { send } from './send.ts'
 
 const statusOf = (url: string, path: string): Promise<number | null> =>
@@ -62,11 +63,14 @@ t.test('a broker is live and unready while it stops, and then releases the port'
   })
   url = broker.http ?? ''
   await brokers.stop(1)
-  t.match(seen, [
-    { status: 200 },
-    { status: 503, body: { status: 'stopping' } },
-    { status: 503, body: { title: 'Stopping' } },
-  ])
+  t.match(
+    seen,
+    whole([
+      { status: 200 },
+      { status: 503, body: { status: 'stopping' } },
+      { status: 503, body: { title: 'Stopping' } },
+    ]),
+  )
   t.equal(await statusOf(url, '/health/live'), null)
 })
 

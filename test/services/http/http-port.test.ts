@@ -15,6 +15,7 @@ import { NodeClock } from '../../../src/io/node-clock.ts'
 import { nodeWorld } from '../../../src/io/node-world.ts'
 import { type RunningBroker, type StartOptions, startBroker } from '../../../src/main.ts'
 import { newDirectory } from '../../support/directory.ts'
+import { whole } from '../../support/whole.ts'
 import { send } from './send.ts'
 
 async function start(
@@ -121,7 +122,7 @@ t.test('a port in use is an error, unless HTTP is optional', async (t) => {
   t.equal(broker.http, null)
   t.match(
     events.filter(({ level }) => level === 'warn'),
-    [{ event: 'http.unavailable' }],
+    whole([{ event: 'http.unavailable' }]),
   )
 })
 

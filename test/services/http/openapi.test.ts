@@ -1,5 +1,6 @@
 /** The rules that every operation follows. They are checked on the OpenAPI document, so a new route is covered. */
 import t from 'tap'
+import { whole } from '../../support/whole.ts'
 import { startHttp } from './fixture.ts'
 
 interface Schema {
@@ -132,7 +133,7 @@ t.test('a path may end with a slash', async (t) => {
 
 t.test('a malformed path gets a problem document', async (t) => {
   const { status, headers } = await request('GET', '/api/topics/%E0%A4%A')
-  t.match([status, headers.get('content-type')], [400, /^application\/problem\+json/])
+  t.match([status, headers.get('content-type')], whole([400, /^application\/problem\+json/]))
 })
 
 t.test('a path that is too long for the parser gets a problem document', async (t) => {

@@ -3,6 +3,7 @@ import { EventEmitter, once } from 'node:events'
 import { request } from 'node:http'
 import t from 'tap'
 import type { BrokerEvent } from '../../../src/testkit/embedded/embedded.ts'
+import { whole } from '../../support/whole.ts'
 import { clientFor, clusterFor } from '../../testkit/embedded/fixture.ts'
 import { basic, send } from './send.ts'
 
@@ -48,19 +49,22 @@ t.test('each request is logged once, with its caller and without its secrets', a
   await once(unfinished, 'continue')
   await once(unfinished.destroy(), 'error')
   const lines = await atLeast(5)
-  t.match(lines, [
-    {
-      req: { method: 'GET', url: /^\/subjects$/, remoteAddress: '127.0.0.1' },
-      res: { statusCode: 200 },
-      principal: 'User:ada',
-      responseTime: Number,
-      aborted: false,
-    },
-    { req: { method: 'POST' }, res: { statusCode: 400 } },
-    { req: { url: /^.{1024}$/ }, res: { statusCode: 400 } },
-    { req: { url: /^\/api\/topics$/ }, res: { statusCode: 401 }, principal: null },
-    { aborted: true },
-  ])
+  t.match(
+    lines,
+    whole([
+      {
+        req: { method: 'GET', url: /^\/subjects$/, remoteAddress: '127.0.0.1' },
+        res: { statusCode: 200 },
+        principal: 'User:ada',
+        responseTime: Number,
+        aborted: false,
+      },
+      { req: { method: 'POST' }, res: { statusCode: 400 } },
+      { req: { url: /^.{1024}$/ }, res: { statusCode: 400 } },
+      { req: { url: /^\/api\/topics$/ }, res: { statusCode: 401 }, principal: null },
+      { aborted: true },
+    ]),
+  )
   t.notMatch(JSON.stringify(lines), /secret|Basic/)
 })
 
@@ -73,7 +77,7 @@ t.test('the log is off by default, and needs no restart', async (t) => {
     .admin()
     .alterConfigs({ type: 'broker', name: '1' }, { 'lograft.http.request.log': 'true' })
   await send(url, 'GET', '/api/topics')
-  t.match(await atLeast(1), [{ req: { url: '/api/topics' } }])
+  t.match(await atLeast(1), whole([{ req: { url: '/api/topics' } }]))
 })
 
 t.test('the password of a URL that was mistaken for a path is not logged', async (t) => {
@@ -81,9 +85,12 @@ t.test('the password of a URL that was mistaken for a path is not logged', async
   const cluster = await clusterFor(t, { http: true, settings: { 'lograft.http.request.log': true }, onEvent })
   for (const path of ['//ada:secret@host/api', '/http://ada:se@cret@host/api', '//subjects/ada@host'])
     await once(request(cluster.brokers[0]?.http ?? '', { agent: false, path }).end(), 'close')
-  t.match(await atLeast(3), [
-    { req: { url: '//host/api' } },
-    { req: { url: '/http://host/api' } },
-    { req: { url: '//subjects/ada@host' } },
-  ])
+  t.match(
+    await atLeast(3),
+    whole([
+      { req: { url: '//host/api' } },
+      { req: { url: '/http://host/api' } },
+      { req: { url: '//subjects/ada@host' } },
+    ]),
+  )
 })

@@ -1,5 +1,6 @@
 /** Durations, sizes, times and choices in requests. */
 import t from 'tap'
+import { whole } from '../../support/whole.ts'
 import { startHttp } from './fixture.ts'
 
 const { request, client } = await startHttp(t)
@@ -18,7 +19,10 @@ t.test('configs and quotas are stored as plain values', async (t) => {
   const setQuota = (rate: string) =>
     request('PATCH', '/api/quotas', { entity: { user: 'a' }, quotas: { producer_byte_rate: rate } })
   await setQuota('10MiB/s')
-  t.hasStrict(await client.admin().describeClientQuotas(), [{ quotas: { producer_byte_rate: 10_485_760 } }])
+  t.hasStrict(
+    await client.admin().describeClientQuotas(),
+    whole([{ quotas: { producer_byte_rate: 10_485_760 } }]),
+  )
   const refusal = { status: 400, body: { detail: /units: B, kB/ } }
   t.match(await setQuota('10M'), refusal)
   t.match(await request('PATCH', '/api/topics/kept/configs', { 'retention.bytes': '1G' }), refusal)
@@ -28,9 +32,9 @@ t.test('parameters may be times, ages, sizes, and choices in any case', async (t
   const path = '/api/topics/timed/records'
   await request('POST', path, [{ value: 'old', timestamp: 1000 }, { value: 'new' }])
   for (const query of ['since=1h', 'since=2001-01-01 00:00Z'])
-    t.match((await request('GET', `${path}?${query}`)).body, [{ value: 'new' }], query)
+    t.match((await request('GET', `${path}?${query}`)).body, whole([{ value: 'new' }]), query)
   const newest = await request('GET', `${path}?order=NEWEST&from=End&maxValueBytes=1kB`)
-  t.match(newest.body, [{ value: 'new' }, { value: 'old' }])
+  t.match(newest.body, whole([{ value: 'new' }, { value: 'old' }]))
   t.match(await request('GET', `${path}?since=2001-01-01T00:00`), { status: 400, body: { detail: /zone/ } })
 })
 
@@ -47,6 +51,9 @@ t.test('values with a schema accept ordinary times and exponents', async (t) => 
   for (const [at, [schema, value, read]] of cases.entries()) {
     await request('POST', `/subjects/s${at}/versions`, { schema: JSON.stringify(schema) })
     await request('POST', `/api/topics/s${at}/records?valueSubject=s${at}`, { value })
-    t.hasStrict((await request('GET', `/api/topics/s${at}/records?encoding=schema`)).body, [{ value: read }])
+    t.hasStrict(
+      (await request('GET', `/api/topics/s${at}/records?encoding=schema`)).body,
+      whole([{ value: read }]),
+    )
   }
 })

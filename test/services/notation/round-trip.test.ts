@@ -14,6 +14,7 @@ import { RecordEncoder } from '../../../src/tools/cli/record-encoder.ts'
 import { jsonLine, type ShownRecord } from '../../../src/tools/cli/record-format.ts'
 import fc from '../../support/fast-check.ts'
 import { isLongRun } from '../../support/long-run.ts'
+import { whole } from '../../support/whole.ts'
 import { clientFor, clusterFor } from '../../testkit/embedded/fixture.ts'
 import { importConsole } from '../console/import-console.ts'
 
@@ -262,7 +263,7 @@ t.test('records of a different cluster get the declared subject and partitions',
   await t.rejects(declare([topicWith('a', '{file: foreign.jsonl}')], []), /line 1: the value needs schema 42/)
   await t.rejects(post('foreign', lines.join('\n')), /line 1, record 1: schema 42 is not registered/)
   await post('foreign', lines[0] ?? '', '?repartition=true&valueSubject=avro')
-  t.hasStrict(await stored('foreign'), [{ value: hex('0000000001040261') }])
+  t.hasStrict(await stored('foreign'), whole([{ value: hex('0000000001040261') }]))
 })
 
 /** Reads a record over HTTP, and posts it without its offset. Resolves with the stored value. */

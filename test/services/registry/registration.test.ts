@@ -3,6 +3,7 @@ import type { RuleSet } from '../../../src/services/registry/contract.ts'
 import { deleteSubject, deleteVersion } from '../../../src/services/registry/deletion.ts'
 import { schemaRecord } from '../../../src/services/registry/records.ts'
 import { changeMode } from '../../../src/services/registry/settings.ts'
+import { whole } from '../../support/whole.ts'
 import { MemoryRegistry, recordWith } from './memory-registry.ts'
 
 const schema = recordWith('a')
@@ -27,13 +28,16 @@ t.test('metadata and rules are part of a schema, and are inherited unless they a
   )
   t.equal((await registry.lookUp('s', { schema })).id, first.id)
   t.not((await registry.register('other', { schema })).guid, first.guid)
-  t.match(await registry.register('s', { schema: recordWith('a', 'b') }), { version: 2, ...contract })
-  t.match(await registry.register('s', { ruleSet: rules('mask') }), {
-    version: 3,
-    schema: recordWith('a', 'b'),
-    metadata: contract.metadata,
-    ruleSet: rules('mask'),
-  })
+  t.match(await registry.register('s', { schema: recordWith('a', 'b') }), whole({ version: 2, ...contract }))
+  t.match(
+    await registry.register('s', { ruleSet: rules('mask') }),
+    whole({
+      version: 3,
+      schema: recordWith('a', 'b'),
+      metadata: contract.metadata,
+      ruleSet: rules('mask'),
+    }),
+  )
   t.hasStrict(await registry.register('s', { ruleSet: {} }), { version: 4, ruleSet: undefined })
   await t.rejects(registry.register('new', contract), { errorCode: 42201, message: /empty/ })
 })

@@ -6,6 +6,7 @@ import t, { type Test } from 'tap'
 import { Client } from '../../../client/client.ts'
 import { type BrokerEvent, type Cluster, startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { kcat, missing } from '../../wire/clients.ts'
 
 const topic = 'accounts'
@@ -79,7 +80,10 @@ t.test('every replica serves the same records, although each compacts its own lo
     await until('it leads', async () => (await partitionOf()).leader === to)
     await until('only those are left', async () => (await readWithKafkajs(cluster)).length === latest.length)
     t.strictSame(await readWithKafkajs(cluster), latest, `broker ${to}`)
-    t.match(await admin.listOffsets([{ topic, partition: 0, at: 'end' }]), [{ offset: keys * rounds + 2 }])
+    t.match(
+      await admin.listOffsets([{ topic, partition: 0, at: 'end' }]),
+      whole([{ offset: keys * rounds + 2 }]),
+    )
   }
 })
 

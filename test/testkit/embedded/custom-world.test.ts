@@ -4,10 +4,11 @@ import t from 'tap'
 import { Client } from '../../../client/client.ts'
 import { startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { SimDisk } from '../../../src/testkit/world/sim-disk.ts'
+import { whole } from '../../support/whole.ts'
 
 t.test('a disk with the released names stores records across a restart', async (t) => {
   const disk = new SimDisk().mount()
-  t.match([disk.syncFolder, disk.removeFolder, disk.stat('/')?.isFolder], [Function, Function, true])
+  t.match([disk.syncFolder, disk.removeFolder, disk.stat('/')?.isFolder], whole([Function, Function, true]))
   const cluster = await startCluster({ topics: ['orders', 'drafts'], world: { disk } })
   const client = new Client(cluster.clientConfig('lograft'))
   t.teardown(() => client.close().then(cluster.stop))

@@ -6,6 +6,7 @@ import { newestLevel } from '../../../src/machines/cluster/features.ts'
 import { type BrokerEvent, startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { unpack } from '../../support/release-data.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { configOf, levelOf, numbers, start } from './stored-data.ts'
 
 const codecs = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
@@ -70,7 +71,7 @@ for (const [directory, nodes] of [
     const trimmed = { topic: 'trimmed', partition: 0 }
     const [first] = await admin.listOffsets([{ ...trimmed, at: 'beginning' }])
     const [end] = await admin.listOffsets([{ ...trimmed, at: 'end' }])
-    t.match([first?.offset, end?.offset], [4, 10])
+    t.match([first?.offset, end?.offset], whole([4, 10]))
 
     const committed = await admin.committedOffsets('billing')
     t.equal(

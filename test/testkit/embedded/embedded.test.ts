@@ -14,6 +14,7 @@ import { runExample } from '../../client/pages.ts'
 import { Client } from '../../server/fixture.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { NodeClient } from '../../support/node.ts'
+import { whole } from '../../support/whole.ts'
 
 async function connect(cluster: Cluster): Promise<NodeClient> {
   const [host = '', port] = (cluster.bootstrap[0] ?? '').split(':')
@@ -57,9 +58,12 @@ t.test('kafkajs: a consumer group, on a cluster that stops with its block', asyn
     consumer.run({ eachMessage }).catch(reject)
   })
   t.strictSame(received.sort(), sent.sort())
-  t.match(await kafka.admin().fetchTopicMetadata({ topics: ['orders'] }), {
-    topics: [{ partitions: [{}, {}, {}] }],
-  })
+  t.match(
+    await kafka.admin().fetchTopicMetadata({ topics: ['orders'] }),
+    whole({
+      topics: [{ partitions: [{}, {}, {}] }],
+    }),
+  )
   await Promise.all([producer.disconnect(), consumer.disconnect()])
   await cluster[Symbol.asyncDispose]()
   t.strictSame(
@@ -96,7 +100,7 @@ t.test('dataDir keeps the data', async (t) => {
   await first.stop()
   const second = await startCluster({ dataDir })
   t.equal(second.clusterId, first.clusterId)
-  t.match(await (await connect(second)).fetch('orders'), { values: ['kept'] })
+  t.match(await (await connect(second)).fetch('orders'), whole({ values: ['kept'] }))
   await second.stop()
 })
 

@@ -5,6 +5,7 @@ import { Client } from '../../../client/client.ts'
 import { startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { logBrokerEvent } from '../../../src/testkit/embedded/event-logger.ts'
 import { simulate } from '../../../src/testkit/simulate/testing.ts'
+import { whole } from '../../support/whole.ts'
 import { clusterFor } from './fixture.ts'
 
 function recordingLogger() {
@@ -21,14 +22,14 @@ t.test('startCluster logs to a pino logger, and still calls onEvent', async (t) 
     logger: logger.child({ part: 'kafka' }),
     onEvent: ({ event }) => void events.push(event),
   })
-  t.match(linesOf('topic.created'), [{ level: 30, part: 'kafka', node: 1, msg: /orders/ }])
+  t.match(linesOf('topic.created'), whole([{ level: 30, part: 'kafka', node: 1, msg: /orders/ }]))
   t.ok(events.includes('topic.created'))
 })
 
 t.test('simulate logs each event once, and no warning about its own HTTP settings', async (t) => {
   const { logger, linesOf } = recordingLogger()
   await simulate({ nodes: 1, faults: [], summary: false, topics: ['orders'], logger }, async () => {})
-  t.match(linesOf('topic.created'), [{ node: 1, msg: /orders/ }])
+  t.match(linesOf('topic.created'), whole([{ node: 1, msg: /orders/ }]))
   t.strictSame(linesOf('http.insecure'), [])
 })
 
@@ -71,5 +72,5 @@ t.test("pino's standard serializers leave the fields of the request log intact",
     { level: 'info', event: 'http.request', message: 'request completed', ...fields },
     1,
   )
-  t.match(lines, [fields])
+  t.match(lines, whole([fields]))
 })

@@ -6,6 +6,7 @@ import t from 'tap'
 import { Client } from '../../../client/client.ts'
 import { type BrokerEvent, startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { unpack } from '../../support/release-data.ts'
+import { whole } from '../../support/whole.ts'
 import { levelOf } from './stored-data.ts'
 
 /** The fixture ages, and nothing in it may expire. */
@@ -39,7 +40,7 @@ for (const [directory, nodes] of [
     const admin = client.admin()
 
     for (const partition of [0, 1]) t.strictSame(await values(client, 'ledger', partition), committed)
-    t.match(await admin.committedOffsets('audit'), [{ offset: 60 }, { offset: 60 }])
+    t.match(await admin.committedOffsets('audit'), whole([{ offset: 60 }, { offset: 60 }]))
     const { filler, ...table } = Object.fromEntries(await read(client, 'table'))
     t.strictSame(table, { 0: null, 1: '21', 2: '27', 3: '28', 4: '24' })
 

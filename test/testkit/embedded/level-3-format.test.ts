@@ -9,6 +9,7 @@ import { untilEvicted } from '../../remote/until-evicted.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { unpack } from '../../support/release-data.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { lograft } from '../../tools/cli/executable.ts'
 import { configOf, levelOf, numbers, start, values, withStore } from './stored-data.ts'
 
@@ -39,7 +40,7 @@ async function checkRecords(t: Test, client: Client): Promise<void> {
 
 async function checkGroups(t: Test, client: Client): Promise<void> {
   const admin = client.admin()
-  t.match(await admin.committedOffsets('audit'), [{ offset: 60 }, { offset: 60 }])
+  t.match(await admin.committedOffsets('audit'), whole([{ offset: 60 }, { offset: 60 }]))
   const delivered: string[] = []
   await using worker = client.shareConsumer({ groupId: 'workers', discardFailed: true, topics: ['jobs'] })
   void worker.run(({ value }) => void delivered.push(`${value}`))
@@ -50,7 +51,7 @@ async function checkGroups(t: Test, client: Client): Promise<void> {
 async function checkSecurity(t: Test, client: Client, bootstrap: string): Promise<void> {
   const admin = client.admin()
   t.match(await admin.describeAcls(), { length: 2 })
-  t.match(await admin.describeUserScramCredentials(), [{ user: 'alice' }, { user: 'bob' }])
+  t.match(await admin.describeUserScramCredentials(), whole([{ user: 'alice' }, { user: 'bob' }]))
   t.match(JSON.stringify(await admin.describeClientQuotas({ user: 'alice' })), /"consumer_byte_rate":1000000/)
   const sasl = { mechanism: 'SCRAM-SHA-256', username: 'alice', password: 'alice-secret' } as const
   await using alice = new Client({ bootstrap, sasl })

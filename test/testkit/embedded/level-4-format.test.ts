@@ -9,6 +9,7 @@ import { untilEvicted } from '../../remote/until-evicted.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { unpack } from '../../support/release-data.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { lograft } from '../../tools/cli/executable.ts'
 import { levelOf, start as startOn, values, withStore } from './stored-data.ts'
 
@@ -30,7 +31,7 @@ async function checkWhole(t: Test, client: Client): Promise<void> {
   t.strictSame(await events(client, 0), committedBelow(75))
   t.strictSame(await events(client, 1), committedBelow(9))
   t.strictSame(await values(client, 'moved', 0), ['kept'])
-  t.match(await client.admin().committedOffsets('audit'), [{ offset: 6 }, { offset: 6 }])
+  t.match(await client.admin().committedOffsets('audit'), whole([{ offset: 6 }, { offset: 6 }]))
 }
 
 t.test('a cluster continues its tiered topic, before and after the upgrade is finalized', async (t) => {

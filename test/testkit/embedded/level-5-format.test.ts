@@ -7,18 +7,19 @@ import type { Client } from '../../../client/client.ts'
 import { newestLevel } from '../../../src/machines/cluster/features.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { unpack } from '../../support/release-data.ts'
+import { whole } from '../../support/whole.ts'
 import { lograft } from '../../tools/cli/executable.ts'
 import { configOf, levelOf, start, values, withStore } from './stored-data.ts'
 
 async function checkWhole(t: Test, client: Client): Promise<void> {
   const admin = client.admin()
   t.strictSame(await values(client, 'jobs'), ['done', 'delayed', 'rejected', 'ready'])
-  t.match((await admin.jobCounts('workers')).topics, [{ ready: 1, delayed: 1, failed: 1 }])
+  t.match((await admin.jobCounts('workers')).topics, whole([{ ready: 1, delayed: 1, failed: 1 }]))
   t.strictSame(
     (await values(client, 'ledger')).map((value) => value.trim()),
     ['3', '4', '5', '6', '7'],
   )
-  t.match(await client.snapshots.list('ledger'), [{ offset: 3, sizeBytes: 5 }])
+  t.match(await client.snapshots.list('ledger'), whole([{ offset: 3, sizeBytes: 5 }]))
   t.equal(
     await configOf(client, 'jobs', 'lograft.retention.prompt'),
     'false',
@@ -36,7 +37,7 @@ t.test('a cluster keeps its queue and snapshot, before and after the upgrade is 
   t.equal(await levelOf(running.client), 9)
   await checkWhole(t, running.client)
   const delay = await admin.describeConfigs({ type: 'broker', name: '1' }, ['lograft.remote.delete.delay.ms'])
-  t.match(delay, [{ value: '86400000' }], 'as in a new cluster')
+  t.match(delay, whole([{ value: '86400000' }]), 'as in a new cluster')
   await admin.updateFeatures({ 'lograft.version': newestLevel })
   await checkWhole(t, running.client)
   t.strictSame(running.errors, [])

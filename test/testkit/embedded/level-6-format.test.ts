@@ -6,13 +6,14 @@ import type { Client } from '../../../client/client.ts'
 import { newestLevel } from '../../../src/machines/cluster/features.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { unpack } from '../../support/release-data.ts'
+import { whole } from '../../support/whole.ts'
 import { lograft } from '../../tools/cli/executable.ts'
 import { levelOf, start, values } from './stored-data.ts'
 
 async function checkWhole(t: Test, client: Client): Promise<void> {
   const admin = client.admin()
   t.strictSame(await values(client, 'mails'), ['done', 'delayed', 'rejected', 'ready'])
-  t.match((await admin.jobCounts('mails')).topics, [{ ready: 1, delayed: 1, failed: 1 }])
+  t.match((await admin.jobCounts('mails')).topics, whole([{ ready: 1, delayed: 1, failed: 1 }]))
   t.strictSame(await values(client, 'orders', 0), ['committed', 'first', 'last'])
   t.strictSame(await values(client, 'orders', 5), ['first', 'last'])
   t.equal((await admin.committedOffsets('billing')).length, 6)

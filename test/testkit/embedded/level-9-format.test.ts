@@ -8,6 +8,7 @@ import { newestLevel } from '../../../src/machines/cluster/features.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { unpack } from '../../support/release-data.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { lograft } from '../../tools/cli/executable.ts'
 import { levelOf, numbers, type Running, start, values, withStore } from './stored-data.ts'
 import { storedSeries } from './stored-series.ts'
@@ -28,9 +29,10 @@ async function checkWhole(t: Test, { client, errors }: Running): Promise<void> {
   t.strictSame(await values(client, 'carts'), ['lamp', 'desk'])
   const snapshot = await client.snapshots.restore({ topic: 'carts', partition: 0 })
   t.strictSame([snapshot?.offset, snapshot && (await text(snapshot.content))], [1, 'lamp'])
-  t.match(await client.admin().describeConfigs({ type: 'topic', name: 'carts' }, ['cleanup.policy']), [
-    { value: 'snapshot,delete' },
-  ])
+  t.match(
+    await client.admin().describeConfigs({ type: 'topic', name: 'carts' }, ['cleanup.policy']),
+    whole([{ value: 'snapshot,delete' }]),
+  )
   t.strictSame(errors, [])
 }
 
@@ -41,7 +43,10 @@ t.test('a broker that lost its power keeps its records and its unnamed table', a
   const { client } = running
   t.equal(await levelOf(client), 9)
   t.ok(running.eventNames.includes('log.replayed'))
-  t.match(await client.admin().committedOffsets('audit'), [{ offset: 7 }, { offset: 7 }, { offset: 7 }])
+  t.match(
+    await client.admin().committedOffsets('audit'),
+    whole([{ offset: 7 }, { offset: 7 }, { offset: 7 }]),
+  )
   // The new producer aborts the transaction that its predecessor has left open.
   await client
     .producer({ transactionalId: 'unfinished' })

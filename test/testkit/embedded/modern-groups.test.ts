@@ -6,6 +6,7 @@ import type { ConsumerRecord } from '../../../client/client.ts'
 import { collect, values } from '../../client/contract/context.ts'
 import { gate } from '../../client/contract/share-groups.ts'
 import { simulated } from '../../client/simulated.ts'
+import { whole } from '../../support/whole.ts'
 
 t.test('settled waits until a consumer group has been assigned, has fetched and has committed', async (t) => {
   await simulated({}, async ({ cluster, client, send }) => {
@@ -16,7 +17,7 @@ t.test('settled waits until a consumer group has been assigned, has fetched and 
     await send(1)
     await cluster.settled()
     t.same(values(records), ['0'])
-    t.match(await client.admin().committedOffsets('g'), [{ offset: 1 }])
+    t.match(await client.admin().committedOffsets('g'), whole([{ offset: 1 }]))
   })
 })
 
@@ -33,10 +34,13 @@ t.test('settled waits for the unfinished records of a share group', async (t) =>
       })
     await cluster.settled({ groups: ['g'] })
     await send(3)
-    await t.rejects(cluster.settled({ timeoutMs: 1000 }), {
-      name: 'ClusterTimeout',
-      pending: ["group 'g' has a lag of 1 in jobs-0 (start offset 3)"],
-    })
+    await t.rejects(
+      cluster.settled({ timeoutMs: 1000 }),
+      whole({
+        name: 'ClusterTimeout',
+        pending: ["group 'g' has a lag of 1 in jobs-0 (start offset 3)"],
+      }),
+    )
     open()
     await cluster.settled()
     t.same(handled, [0, 1, 2, 4, 3])

@@ -1,5 +1,6 @@
 import t from 'tap'
 import { startCluster } from '../../../src/testkit/embedded/embedded.ts'
+import { whole } from '../../support/whole.ts'
 import { clientFor, clusterFor, kafkajsConsumer } from './fixture.ts'
 
 t.test('startCluster rejects unknown and mistyped options, with a suggestion', async (t) => {
@@ -78,9 +79,10 @@ t.test('topics are created with their partitions, replicas and configs', async (
       ['single', [1]],
     ],
   )
-  t.match(await admin.describeConfigs({ type: 'topic', name: 'orders' }, ['retention.ms']), [
-    { value: '1000' },
-  ])
+  t.match(
+    await admin.describeConfigs({ type: 'topic', name: 'orders' }, ['retention.ms']),
+    whole([{ value: '1000' }]),
+  )
 })
 
 t.test(

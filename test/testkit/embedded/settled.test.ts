@@ -1,6 +1,7 @@
 // @slow
 import t from 'tap'
 import { defaultKnobs } from '../../../src/config/knobs.ts'
+import { whole } from '../../support/whole.ts'
 import { clientFor, clusterFor, kafkajsConsumer, kafkajsProducer } from './fixture.ts'
 
 t.test('settled waits until the group has committed every record, whatever markers follow', async (t) => {
@@ -32,7 +33,7 @@ t.test('a timeout of settled says what is pending', async (t) => {
   const cluster = await clusterFor(t, { topics: ['orders'] })
   const { send } = await kafkajsProducer(t, cluster)
   const pending = (group: string, ...pending: string[]) =>
-    t.rejects(cluster.settled({ groups: [group], timeoutMs: 20 }), { name: 'ClusterTimeout', pending })
+    t.rejects(cluster.settled({ groups: [group], timeoutMs: 20 }), whole({ name: 'ClusterTimeout', pending }))
   await send('orders', 'a')
   const { consumer } = await kafkajsConsumer(t, cluster)
   await cluster.settled()

@@ -2,6 +2,7 @@
 import type { Test } from 'tap'
 import { type Client, type Position, partitionOfKey } from '../../../client/client.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { type Running, values } from './stored-data.ts'
 import type { AddedData } from './stored-tables.ts'
 
@@ -50,7 +51,7 @@ async function checkSegmentLists(t: Test, client: Client): Promise<void> {
 async function checkHeldRecords(t: Test, client: Client): Promise<void> {
   t.strictSame(await values(client, 'visits'), ['1', '1', '1', '1'], 'no snapshot covers the events')
   t.strictSame((await values(client, 'mails')).slice(-2), ['delayed', 'ready'], 'the jobs are unfinished')
-  t.match((await client.admin().jobCounts('mails')).topics, [{ ready: 1, delayed: 1 }])
+  t.match((await client.admin().jobCounts('mails')).topics, whole([{ ready: 1, delayed: 1 }]))
 }
 
 async function checkAddedPartitions(t: Test, client: Client): Promise<void> {

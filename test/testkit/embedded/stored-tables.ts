@@ -6,6 +6,7 @@ import type { Client } from '../../../client/client.ts'
 import { newestLevel } from '../../../src/machines/cluster/features.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { unpack } from '../../support/release-data.ts'
+import { whole } from '../../support/whole.ts'
 import { lograft } from '../../tools/cli/executable.ts'
 import { levelOf, type Running, start, values } from './stored-data.ts'
 
@@ -48,7 +49,7 @@ async function checkWhole(t: Test, client: Client): Promise<void> {
   t.equal(await newestState(client), 'state 2', 'the discarded snapshot stays discarded')
   t.strictSame(await values(client, 'ledger'), ['event 1', 'event 2', 'event 3'])
   t.strictSame(await values(client, 'orders'), ['commit 1', 'commit 2'])
-  t.match(await client.admin().committedOffsets('billing'), [{ offset: 4 }])
+  t.match(await client.admin().committedOffsets('billing'), whole([{ offset: 4 }]))
 }
 
 async function checkContinues(t: Test, client: Client): Promise<void> {

@@ -4,6 +4,7 @@ import { type Cluster, type ClusterOptions, startCluster } from '../../../src/te
 import { untilEvicted } from '../../remote/until-evicted.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { clientFor, clusterFor } from './fixture.ts'
 
 const topics = [{ name: 'orders', configs: { 'remote.storage.enable': true, 'local.retention.ms': 0 } }]
@@ -52,7 +53,7 @@ t.test('a checkpoint includes the store', async (t) => {
   await until('the objects are deleted', () => uploads(cluster) === 0)
   await checkpoint.restore()
   t.strictSame(await read(), ['a'])
-  t.match(await cluster.records('orders', { encoding: 'utf8' }), [{ value: 'a' }])
+  t.match(await cluster.records('orders', { encoding: 'utf8' }), whole([{ value: 'a' }]))
 })
 
 t.test('brokers in memory share a real directory', async (t) => {

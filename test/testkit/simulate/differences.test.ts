@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import t from 'tap'
 import { type ProgramOptions, type Scenario, simulate } from '../../../src/testkit/simulate/testing.ts'
 import { root } from '../../runner/tiers.ts'
+import { whole } from '../../support/whole.ts'
 import { failureOf, quiet } from './failures.ts'
 import { project } from './project.ts'
 
@@ -84,7 +85,7 @@ for (const [name, { options, error, alwaysFails }] of Object.entries(cases)) {
     }
     const named = `Difference from Node (${name})`
     t.match((await failureOf({ ...quiet, strict: !alwaysFails }, scenario)).message, error ?? named)
-    if (!alwaysFails) t.match((await simulate(quiet, scenario)).warnings, [named])
+    if (!alwaysFails) t.match((await simulate(quiet, scenario)).warnings, whole([named]))
   })
 }
 
@@ -98,14 +99,14 @@ t.test('a program that runs under a loader for TypeScript may rely on that loade
 t.test('a hook for a new extension is reported, unless it is for TypeScript', async (t) => {
   const { warnings } = await simulate(quiet, ({ start }) => start('program', path('extensions.cjs')))
   t.equal(warnings.length, 1)
-  t.match(warnings, ['(loader hook): The program uses require.extensions for .sql'])
+  t.match(warnings, whole(['(loader hook): The program uses require.extensions for .sql']))
 })
 
 t.test('flags that this version of Node rejects are warnings too', async (t) => {
   const { warnings } = await simulate(quiet, ({ start }) =>
     start('program', path('NODE_OPTIONS.mjs'), { env: { NODE_OPTIONS: '--of-a-later-node --require' } }),
   )
-  t.match(warnings, [/--of-a-later-node is not allowed/, /--require requires an argument/])
+  t.match(warnings, whole([/--of-a-later-node is not allowed/, /--require requires an argument/]))
 })
 
 t.test('CommonJS may re-export a replacement that has only what the test needs', async (t) => {

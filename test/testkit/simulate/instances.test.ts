@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import t from 'tap'
 import { Client } from '../../../client/client.ts'
 import { InstanceCrashed, simulate } from '../../../src/testkit/simulate/testing.ts'
+import { whole } from '../../support/whole.ts'
 import { failureOf, quiet } from './failures.ts'
 
 const options = { ...quiet, topics: ['orders'] }
@@ -70,7 +71,10 @@ t.test('a crash before a request loses that request, and stopFaults restarts the
     return [wasRunning, ...(await cluster.records('orders', { encoding: 'utf8' })).map(({ value }) => value)]
   })
   t.strictSame(result.value, [true, 'a', 'c'])
-  t.match(result.faults, [{ kind: 'crash', options: { instance: 'shop', before: 'Produce' }, fired: 1 }])
+  t.match(
+    result.faults,
+    whole([{ kind: 'crash', options: { instance: 'shop', before: 'Produce' }, fired: 1 }]),
+  )
 })
 
 t.test('a crash after a request keeps its effect, and the code that follows it does not run', async (t) => {
@@ -85,7 +89,7 @@ t.test('a crash after a request keeps its effect, and the code that follows it d
     return { hasContinued, records: (await cluster.records('orders')).length }
   })
   t.strictSame(result.value, { hasContinued: false, records: 1 })
-  t.match(result.faults, [{ kind: 'crash', options: { after: 'Produce' }, fired: 1 }])
+  t.match(result.faults, whole([{ kind: 'crash', options: { after: 'Produce' }, fired: 1 }]))
 })
 
 t.test('process.exit ends the instance with its signal handlers, and it starts again', async (t) => {

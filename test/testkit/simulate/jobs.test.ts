@@ -1,6 +1,7 @@
 /** Tests simulated programs that do one task and end, such as a database migration. `start` must wait for that end. */
 import t from 'tap'
 import { type ProgramOptions, simulate } from '../../../src/testkit/simulate/testing.ts'
+import { whole } from '../../support/whole.ts'
 import { failureOf, quiet } from './failures.ts'
 import { project } from './project.ts'
 
@@ -69,7 +70,7 @@ t.test('a job that fails fails the seed', async (t) => {
 t.test('a loop inside a package becomes ready, with a warning', async (t) => {
   const { value, warnings } = await outcomeOf('poller.cjs')
   t.match(value, { waitedSeconds: 5, starts: 2 })
-  t.match(warnings, [/counts as ready, although its packages are still working/])
+  t.match(warnings, whole([/counts as ready, although its packages are still working/]))
 })
 
 t.test('in a strict run, a service with nothing left to do exits and is restarted', async (t) => {
@@ -105,11 +106,16 @@ t.test('a service that neither listens nor consumes is restarted after an exit w
   t.strictSame(value, [2, 2, 2])
   t.match(
     warnings,
-    ['called', 'polling', 'signaling'].map(
-      (name) => `'${name}' has exited with 0 after it was ready, and is restarted`,
+    whole(
+      ['called', 'polling', 'signaling'].map(
+        (name) => `'${name}' has exited with 0 after it was ready, and is restarted`,
+      ),
     ),
   )
-  t.match((await outcomeOf('timer.cjs')).warnings, [/has exited with 0 after it was ready, and stays down/])
+  t.match(
+    (await outcomeOf('timer.cjs')).warnings,
+    whole([/has exited with 0 after it was ready, and stays down/]),
+  )
 })
 
 t.test('a program that repeats a timer after it is ready is a service', async (t) => {
@@ -125,7 +131,7 @@ t.test('a program that repeats a timer after it is ready is a service', async (t
 
 t.test('a job that looks like a poller is told the risk, and a cure that works', async (t) => {
   const { warnings } = await outcomeOf('chain.cjs')
-  t.match(warnings, [/If it is a job, it repeats its work.*Pass ready: 'exit' for a job/])
+  t.match(warnings, whole([/If it is a job, it repeats its work.*Pass ready: 'exit' for a job/]))
   const { value } = await simulate(quiet, async ({ start, sleep }) => {
     const job = await start('job', path('chain.cjs'), { ready: 'exit' })
     await sleep('6s')

@@ -9,6 +9,7 @@ import { faultKinds, type ScheduledFault } from '../../../src/testkit/simulate/f
 import { shrink } from '../../../src/testkit/simulate/faults/shrink.ts'
 import { type Scenario, simulate } from '../../../src/testkit/simulate/testing.ts'
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
+import { whole } from '../../support/whole.ts'
 import { failureOf, quiet } from './failures.ts'
 
 const faults = Array.from({ length: 40 }, (_, atMs): ScheduledFault => ({ kind: 'disconnect', atMs }))
@@ -135,7 +136,7 @@ t.test('a failure prints its fewest faults as code that replays it exactly', asy
   }
   const failure = await failureOf(options, sendsOnce)
   t.ok(failure.faults.length > 1)
-  t.match(failure.shrunk?.options.faults, [{ api: 'Produce' }])
+  t.match(failure.shrunk?.options.faults, whole([{ api: 'Produce' }]))
   t.match(failure.message, /\nShrunk to 1 fault: /)
   t.notMatch(failure.message, 'A second run')
 
@@ -144,7 +145,7 @@ t.test('a failure prints its fewest faults as code that replays it exactly', asy
     ...args: unknown[]
   ) => Promise<unknown>
   const { traceHash, elapsedMs, faults } = failure.shrunk ?? {}
-  t.match(await pasted(failureOf, sendsOnce), { traceHash, elapsedMs, faults, shrunk: null })
+  t.match(await pasted(failureOf, sendsOnce), whole({ traceHash, elapsedMs, faults, shrunk: null }))
   t.equal((await failureOf({ ...options, seed: failure.seed, shrink: false }, sendsOnce)).shrunk, null)
 })
 

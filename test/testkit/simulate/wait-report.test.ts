@@ -2,6 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import t from 'tap'
 import { Client } from '../../../client/client.ts'
+import { whole } from '../../support/whole.ts'
 import { failureOf, quiet } from './failures.ts'
 
 const options = { ...quiet, topics: ['orders'], timeLimit: '20s' } as const
@@ -46,7 +47,7 @@ t.test('a wait that times out names a handler that has returned a promise withou
     await cluster.settled({ groups: ['billing'] })
   })
   t.match(message, 'settled timed out')
-  t.match(codeUnder("Instance 'billing' is running", message), [/^return new Promise/])
+  t.match(codeUnder("Instance 'billing' is running", message), whole([/^return new Promise/]))
 })
 
 t.test('the report shows where a crash has interrupted the holder of a lock', async (t) => {

@@ -6,6 +6,7 @@ import { Cluster } from '../../../client/connection/cluster.ts'
 import { takeCut } from '../../../src/tools/backup/create/cut.ts'
 import { LogCopies } from '../../../src/tools/backup/create/log-copies.ts'
 import { Source } from '../../../src/tools/backup/create/source.ts'
+import { whole } from '../../support/whole.ts'
 import { boundsOf, compact, compacted, consume, run, Site, send, values } from './site.ts'
 
 async function restoresEqually(t: Test, site: Site, topic: string): Promise<void> {
@@ -174,7 +175,7 @@ t.test(
       await checkpoint.restore()
       await send(site, 'orders', values('new', written))
       await site.backup()
-      t.match(site.warnings, [/^orders-0 has lost records/])
+      t.match(site.warnings, whole([/^orders-0 has lost records/]))
       await restoresEqually(t, site, 'orders')
       t.equal((await consume(await site.restored({ backup: 1 }), 'orders')).length, 3)
     }

@@ -1,6 +1,7 @@
 // @slow
 import t from 'tap'
 import { Client } from '../../../client/client.ts'
+import { whole } from '../../support/whole.ts'
 import { boundsOf, compact, compacted, consume, logger, type Running, Site, send, values } from './site.ts'
 
 t.test(
@@ -125,7 +126,7 @@ t.test('a share group keeps its start position in a partition from which it has 
   await site.client.producer().send({ topic: 'orders', partition: 1, value: 'a' })
   await site.backup()
   const { client } = await site.restored()
-  t.match((await client.admin().jobCounts('share')).topics, [{ topic: 'orders', ready: 1 }])
+  t.match((await client.admin().jobCounts('share')).topics, whole([{ topic: 'orders', ready: 1 }]))
 })
 
 t.test('configs, quotas, schemas and snapshots come along, and replication throttles do not', async (t) => {
@@ -165,13 +166,16 @@ t.test('configs, quotas, schemas and snapshots come along, and replication throt
   const restored = await site.restored({}, { http: true })
   const after = restored.client.admin()
   for (const [resource, name] of resources)
-    t.match(await after.describeConfigs(resource, [name]), [{ value: '50000' }])
+    t.match(await after.describeConfigs(resource, [name]), whole([{ value: '50000' }]))
   t.equal(
     (await after.describeConfigs(resources[0][0], ['leader.replication.throttled.replicas']))[0]?.value,
     '',
   )
   t.strictSame(await after.describeClientQuotas(), await admin.describeClientQuotas())
-  t.match([await register(restored, 'long'), await register(restored, 'string')], [{ id: 2 }, { id: 3 }])
+  t.match(
+    [await register(restored, 'long'), await register(restored, 'string')],
+    whole([{ id: 2 }, { id: 3 }]),
+  )
   const snapshot = await restored.client.snapshots.restore({ topic: 'events', partition: 0 })
   const content: Buffer[] = []
   for await (const part of snapshot?.content ?? []) content.push(part)
@@ -206,7 +210,7 @@ t.test('names keep their snapshots, and hold the restored log', async (t) => {
   await site.backup()
   const { client } = await site.restored()
   await client.snapshots.save({ ...state, offset: 5 })
-  t.match(await client.snapshots.list('events', { name: 'slow' }), [{ offset: 2 }])
+  t.match(await client.snapshots.list('events', { name: 'slow' }), whole([{ offset: 2 }]))
 })
 
 t.test('an incremental backup follows a discard, and the restored cluster can discard too', async (t) => {
@@ -220,7 +224,7 @@ t.test('an incremental backup follows a discard, and the restored cluster can di
   await site.backup()
   const { client } = await site.restored()
   await client.admin().discardSnapshot({ ...events, offset: 2 })
-  t.match(await client.snapshots.list('events'), [{ offset: 1 }])
+  t.match(await client.snapshots.list('events'), whole([{ offset: 1 }]))
 })
 
 t.test(

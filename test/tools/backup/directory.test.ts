@@ -6,6 +6,7 @@ import t, { type Test } from 'tap'
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 import { BackupDamaged } from '../../../src/tools/backup/format/errors.ts'
 import { isLongRun } from '../../support/long-run.ts'
+import { whole } from '../../support/whole.ts'
 import { backupPath, boundsOf, consume, Site, send, values } from './site.ts'
 
 /** A log that starts inside a batch and ends with an open transaction, and a group. */
@@ -101,13 +102,13 @@ t.test(
     await site.backup()
     t.strictSame(await site.problems(2), [])
     site.disk.damage(chunkOf(2), flipped)
-    t.match(await site.problems(2), [/checksum does not match/])
+    t.match(await site.problems(2), whole([/checksum does not match/]))
     await site.backup({ isFull: true })
     t.strictSame(await site.problems(3), [])
     site.disk.damage(`${backupPath}/manifests/3.json`, flipped)
     await site.backup()
     t.strictSame(await site.problems(4), [])
-    t.match(site.warnings, [/missing or truncated/, /backup 3 cannot be restored/])
+    t.match(site.warnings, whole([/missing or truncated/, /backup 3 cannot be restored/]))
   },
 )
 
@@ -222,7 +223,7 @@ t.test('after a power loss at any point of a restore, the next run completes it'
     const restored = await site.startFrom(dataDir)
     t.strictSame(await consume(restored, 'orders'), expected, `loss at ${at}`)
     t.strictSame(await boundsOf(restored, 'orders'), [1, 24])
-    t.match(await restored.client.admin().committedOffsets('billing'), [{ offset: 5 }])
+    t.match(await restored.client.admin().committedOffsets('billing'), whole([{ offset: 5 }]))
     await restored.cluster.stop()
   }
   t.ok(losses > 10)

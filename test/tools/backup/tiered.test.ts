@@ -8,6 +8,7 @@ import { StoreSession } from '../../../src/remote/stores/store-session.ts'
 import { batchIdentity, isSameBatch } from '../../../src/tools/backup/create/copy-rules.ts'
 import { verifyBackups } from '../../../src/tools/backup/verify.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { newStore, objectsOf, retentionOf, tiered, untilUploaded, withStore } from '../tiered-site.ts'
 import { backupPath, boundsOf, consume, type Running, Site, send, values } from './site.ts'
 
@@ -41,7 +42,7 @@ t.test(
     const downloads = store.calls.get
     const created = await site.backup(referring)
     t.equal(store.calls.get, downloads, 'nothing is downloaded')
-    t.match(created.remote, { urls: ['file:///remote'], partitions: 1 })
+    t.match(created.remote, whole({ urls: ['file:///remote'], partitions: 1 }))
     t.ok(created.copiedBytes < 1024 && (created.remote?.bytes ?? 0) > 3000, 'only the last segment is copied')
     t.strictSame(
       ['catalog.json', 'manifests/1.json', 'manifests/2.json'].map((name) => versionOf(site, name)),
@@ -194,11 +195,12 @@ t.test('a topic whose restore from the store is incomplete does not fail a backu
     .admin()
     .createTopics([{ name: 'half', configs: { ...tiered, [restoreSourceConfig]: source } }])
   await site.backup()
-  t.match(site.warnings, [/no records of topic half/])
+  t.match(site.warnings, whole([/no records of topic half/]))
   const { client } = await site.restored({}, withStore(store))
-  t.match(await client.admin().describeConfigs({ type: 'topic', name: 'half' }, [restoreSourceConfig]), [
-    { value: source },
-  ])
+  t.match(
+    await client.admin().describeConfigs({ type: 'topic', name: 'half' }, [restoreSourceConfig]),
+    whole([{ value: source }]),
+  )
 })
 
 t.test('verify and restore name the objects that the store lacks', async (t) => {
@@ -215,7 +217,7 @@ t.test('verify and restore name the objects that the store lacks', async (t) => 
 
   store.faults.state = 'refusing'
   t.match(await verify(), { failure: /access denied/ })
-  t.match(site.warnings, [/backup 1 may lack records/])
+  t.match(site.warnings, whole([/backup 1 may lack records/]))
   await t.rejects(verify(true), /could not be checked/)
   store.faults.state = 'up'
 
@@ -257,7 +259,7 @@ t.test('expired objects stop a restore only if the backup was given a lifetime',
 
   await t.rejects(restore(1), /offsets 0 to 2 of orders-0/)
   await restore(2)
-  t.match(site.warnings, [/offsets 0 to 2 of orders-0/])
+  t.match(site.warnings, whole([/offsets 0 to 2 of orders-0/]))
   store.objects.delete(second)
   await t.rejects(restore(2), /offsets 3 to 5 of orders-0/, 'a retained object always does')
 })

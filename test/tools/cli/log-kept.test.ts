@@ -14,6 +14,7 @@ import { NewerValues } from '../../../src/tools/cli/newer-values.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { startProcessCluster } from '../../support/process-cluster.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { commandsFor, jsonLines, lograft } from './executable.ts'
 
 const cluster = await startProcessCluster({ count: 1, settings: { 'log.cleaner.backoff.ms': 100 } }, t)
@@ -42,12 +43,15 @@ t.test('the list names the partition and the offsets of each copy', async (t) =>
   keep(`${String(fresh?.topicId)}-0.1001`)
   keep('11111111-1111-1111-1111-111111111111-4.1002', replica)
   keep(`${clusterLogName}.1003`)
-  t.hasStrict(jsonLines(await lograft(['log', 'kept', node.dataDir, '--json'])), [
-    { topic: 'orders', partition: 0, offset: 0, endOffset: 3 },
-    { topic: 'fresh', partition: 0, offset: null, endOffset: null },
-    { topic: null, partition: 4 },
-    { topic: '__cluster_metadata', partition: 0 },
-  ])
+  t.hasStrict(
+    jsonLines(await lograft(['log', 'kept', node.dataDir, '--json'])),
+    whole([
+      { topic: 'orders', partition: 0, offset: 0, endOffset: 3 },
+      { topic: 'fresh', partition: 0, offset: null, endOffset: null },
+      { topic: null, partition: 4 },
+      { topic: '__cluster_metadata', partition: 0 },
+    ]),
+  )
   const { stdout } = await lograft(['log', 'kept', node.dataDir])
   t.match(stdout, /\.1000 +orders-0 +0-2 +loss .*\n.* fresh-0 +- +loss .*\n.* \?-4 /)
 })
@@ -70,7 +74,7 @@ t.test('a repeated recovery appends only what earlier runs have not', async (t) 
   const later = join(newDirectory(t), 'damaged', `${replica}.2000`)
   cpSync(copy, later, { recursive: true })
   const plan = await json('log', 'recover', later, '--topic', 'other', '--from-offset', '0', '--dry-run')
-  t.match(plan, [{ records: 3 }], 'the notes do not apply to a later copy of the same files')
+  t.match(plan, whole([{ records: 3 }]), 'the notes do not apply to a later copy of the same files')
 })
 
 t.test('the intact records of a copy that begins with damage are recovered on request', async (t) => {
@@ -223,7 +227,7 @@ t.test('a recovery replaces no newer value of a compacted topic', async (t) => {
     ['a=9', 'b='],
   )
   const before = await read()
-  t.match(await json('log', 'recover', kept, '--dry-run'), [{ records: 3, superseded: 2 }])
+  t.match(await json('log', 'recover', kept, '--dry-run'), whole([{ records: 3, superseded: 2 }]))
   t.match(await run('log', 'recover', kept, '--from-offset', '6', '--yes'), { stdout: /Appended 2 records/ })
   t.match(await run('log', 'recover', kept, '--yes'), {
     stdout: /Appended 0 records/,
@@ -263,7 +267,11 @@ t.test('a key whose tombstone may have expired comes back only on request', asyn
   await using client = new Client({ bootstrap: cluster.bootstrap })
   const admin = client.admin()
   await admin.alterConfigs({ type: 'topic', name: 'users' }, { 'delete.retention.ms': '0' })
-  t.match(await json('log', 'recover', kept, '--dry-run'), [{ records: 3 }], 'no offset is missing yet')
+  t.match(
+    await json('log', 'recover', kept, '--dry-run'),
+    whole([{ records: 3 }]),
+    'no offset is missing yet',
+  )
 
   const eager = { 'segment.bytes': '1024', 'min.cleanable.dirty.ratio': '0' }
   await admin.alterConfigs({ type: 'topic', name: 'users' }, eager)

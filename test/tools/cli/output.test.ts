@@ -6,6 +6,7 @@ import { openSync } from 'node:fs'
 import { platform } from 'node:os'
 import t from 'tap'
 import { bootstrap } from '../../support/process-cluster.ts'
+import { whole } from '../../support/whole.ts'
 import { commandsFor, executable } from './executable.ts'
 
 const address = await bootstrap(t)
@@ -38,5 +39,9 @@ t.test('a full disk', { skip: platform() !== 'linux' && 'platform: no /dev/full'
     )
   }
   const [described] = await json('group', 'describe', 'billing')
-  t.match(described, { partitions: [{ committed: 0 }] }, 'records that were not written are not committed')
+  t.match(
+    described,
+    whole({ partitions: [{ committed: 0 }] }),
+    'records that were not written are not committed',
+  )
 })

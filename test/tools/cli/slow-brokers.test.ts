@@ -5,6 +5,7 @@ import { vitalsFieldsOf } from '../../../src/operations/vitals-fields.ts'
 import { startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { slownessProblemsOf } from '../../../src/tools/cli/slow-brokers.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { commandsFor } from './executable.ts'
 
 t.test('a fault fails the check, and load does not', async (t) => {
@@ -40,8 +41,8 @@ t.test('status, HTTP and metrics name a degraded broker, and --from avoids it', 
   )
   t.match(await run('cluster', 'status', '--check'), { code: 0, stdout: /\nbroker 2 is degraded by/ })
   const brokers = [null, 'operator', null].map((degradedBy) => ({ degradedBy }))
-  t.has(await json('cluster', 'status'), [{ brokers }])
-  t.has(await (await get('/api/stats/cluster')).json(), { brokers })
+  t.has(await json('cluster', 'status'), whole([{ brokers }]))
+  t.has(await (await get('/api/stats/cluster')).json(), whole({ brokers }))
   t.match(await (await get('/metrics')).text(), 'lograft_broker_degraded{cause="operator"} 1')
   const transfers = await json('cluster', 'transfer-leadership', '--from', '1')
   t.ok(transfers.length > 0)

@@ -5,6 +5,7 @@ import t from 'tap'
 import { Client } from '../../../client/client.ts'
 import { startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { type StockOptions, snapshotOf } from '../../client/table/fixture.ts'
+import { whole } from '../../support/whole.ts'
 import { commandsFor } from './executable.ts'
 
 const events: string[] = []
@@ -46,9 +47,10 @@ await t.test('a table that was opened once', async (t) => {
   const remedy =
     /name default holds the log, and has had no recorded use for 30 days.*retire stock --name default --allow-loss/
   t.match((await run('cluster', 'status', '--check')).stdout, remedy)
-  t.match(await json('cluster', 'status'), [
-    { isHealthy: true, stalledHolds: [{ topic: 'stock', partitions: [0] }] },
-  ])
+  t.match(
+    await json('cluster', 'status'),
+    whole([{ isHealthy: true, stalledHolds: [{ topic: 'stock', partitions: [0] }] }]),
+  )
   t.match((await run('topic', 'retention', 'stock')).stdout, remedy)
   t.match(warnings.join(), remedy)
   t.match(events.join(), remedy)
@@ -72,7 +74,7 @@ await t.test('a rollback, also after the later version has been retired', async 
     await cluster.clock.advance('25h')
     await add('seats', version(1))
   }
-  t.match(await client.snapshots.series('seats'), [{ version: 1, stall: { cause: 'later version' } }])
+  t.match(await client.snapshots.series('seats'), whole([{ version: 1, stall: { cause: 'later version' } }]))
   t.match((await run('cluster', 'status', '--check')).stdout, cause)
   t.equal((await gauges('seats')).length, 1)
   await add('seats', version(3))

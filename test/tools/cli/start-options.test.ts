@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { brokerOptions } from '../../../src/tools/cli/start-options.ts'
+import { whole } from '../../support/whole.ts'
 
 t.test('a settings file in the encodings of editors and shells', async (t) => {
   const config = join(t.testdir(), 'server.properties')
@@ -28,5 +29,5 @@ t.test('settings of single listeners in the environment', async (t) => {
   t.equal(settings.ofListener('SASL_SSL').get('ssl.client.auth'), 'required')
   t.equal(settings.ofListener('SASL_SSL', 'SCRAM-SHA-256').get('sasl.jaas.config'), 'Module required;')
   t.equal(settings.get('ssl.client.auth'), 'none')
-  t.match(warnings, [/LOGRAFT_LISTENER_NAME_OTHER_SSL_CLIENT_AUTH has no effect/])
+  t.match(warnings, whole([/LOGRAFT_LISTENER_NAME_OTHER_SSL_CLIENT_AUTH has no effect/]))
 })

@@ -3,6 +3,7 @@
 import { writeFileSync } from 'node:fs'
 import t from 'tap'
 import { runVariables } from '../../../src/tools/cli/contexts/cluster-choice.ts'
+import { whole } from '../../support/whole.ts'
 import { clientFor, clusterFor } from '../../testkit/embedded/fixture.ts'
 import { commandsFor, lograft } from './executable.ts'
 import { lograftLine, noTerminal, PseudoTerminal } from './pseudo-terminal.ts'
@@ -112,13 +113,13 @@ t.test('the other destructive commands ask before they change anything', options
   for (const [words, screen] of Object.entries(questions))
     t.match(await respond(words, 'no\n'), { code: 1, screen })
   t.match(await screenOf('group reset-offsets billing --to end --dry-run'), /^dry run/)
-  t.match(await admin.committedOffsets('billing'), [{ offset: 1 }, { offset: 1 }])
+  t.match(await admin.committedOffsets('billing'), whole([{ offset: 1 }, { offset: 1 }]))
   t.match(
     [await admin.describeAcls(), await admin.describeUserScramCredentials()],
-    [{ length: 1 }, { length: 1 }],
+    whole([{ length: 1 }, { length: 1 }]),
   )
   await respond('group reset-offsets audit --topic orders --to 2', 'yes\n')
-  t.match(await admin.committedOffsets('audit'), [{ offset: 2 }, { offset: 2 }])
+  t.match(await admin.committedOffsets('audit'), whole([{ offset: 2 }, { offset: 2 }]))
 })
 
 t.test('group list shows lag on a terminal, and elsewhere with --lag', options, async (t) => {
@@ -199,9 +200,10 @@ t.test(
     t.match(await screenOf('group describe mailers'), table)
     t.match((await run('group', 'describe', 'mailers', '--jobs')).stdout, table)
     t.notMatch((await run('group', 'describe', 'mailers')).stdout, 'READY')
-    t.match(await json('group', 'describe', 'mailers', '--jobs'), [
-      { jobs: { topics: [{ ready: 1, delayed: 1 }] } },
-    ])
+    t.match(
+      await json('group', 'describe', 'mailers', '--jobs'),
+      whole([{ jobs: { topics: [{ ready: 1, delayed: 1 }] } }]),
+    )
     t.match(await screenOf('group describe billing --jobs'), '--jobs needs a share group')
   },
 )

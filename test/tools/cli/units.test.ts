@@ -3,6 +3,7 @@
 
 import t from 'tap'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { clientFor, clusterFor, valuesOf } from '../../testkit/embedded/fixture.ts'
 import { commandsFor } from './executable.ts'
 
@@ -59,11 +60,10 @@ t.test('an age is a position', async (t) => {
   t.equal(await read('orders --from 1h'), 'd')
   t.equal(await read('orders --from -1h59m'), 'cd')
   t.equal(await read('orders --from 9999w'), 'abcd')
-  t.match(await json('group', 'reset-offsets', 'g', '--topic', 'orders', '--to', '1h'), [
-    { to: 2 },
-    { to: 1 },
-    { to: 0 },
-  ])
+  t.match(
+    await json('group', 'reset-offsets', 'g', '--topic', 'orders', '--to', '1h'),
+    whole([{ to: 2 }, { to: 1 }, { to: 0 }]),
+  )
 })
 
 t.test('configs have units', async (t) => {
@@ -74,10 +74,12 @@ t.test('configs have units', async (t) => {
     /exit 1: .*INVALID_CONFIG.*retention.ms.*'1M'.*units: ms, s/,
   )
   await t.rejects(run('topic', 'create', 'u', '--config', 'retention.bytes=1G'), /'1G'.*units: B, kB/)
-  t.hasStrict(await json('topic', 'describe', 'kept'), [
-    { configs: { 'retention.ms': '604800000', 'retention.bytes': '10737418240' } },
-  ])
-  t.hasStrict(await json('group', 'config', 'q', '--config', 'share.record.lock.duration.ms=45s'), [
-    { configs: { 'share.record.lock.duration.ms': '45000' } },
-  ])
+  t.hasStrict(
+    await json('topic', 'describe', 'kept'),
+    whole([{ configs: { 'retention.ms': '604800000', 'retention.bytes': '10737418240' } }]),
+  )
+  t.hasStrict(
+    await json('group', 'config', 'q', '--config', 'share.record.lock.duration.ms=45s'),
+    whole([{ configs: { 'share.record.lock.duration.ms': '45000' } }]),
+  )
 })

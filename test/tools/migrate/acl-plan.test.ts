@@ -2,6 +2,7 @@ import t from 'tap'
 import type { Acl } from '../../../src/protocol/acl.ts'
 import { type AclScope, planAcls } from '../../../src/tools/migrate/acl-plan.ts'
 import { NameSelection } from '../../../src/tools/migrate/selection.ts'
+import { whole } from '../../support/whole.ts'
 
 const allow = (resourceName: string, others: Partial<Acl> = {}): Acl => ({
   resourceType: 'Topic',
@@ -41,11 +42,14 @@ t.test('an ACL that only the target has is removed, kept or a problem', async (t
     },
   )
   t.strictSame(revoked, [allow('seen'), deny('seen')])
-  t.match(surplus, [
-    { type: 'note', name: /monitor/ },
-    { type: 'problem', name: /^Allow .*'a'/ },
-    { type: 'problem', name: /^Deny .*'b'/ },
-  ])
+  t.match(
+    surplus,
+    whole([
+      { type: 'note', name: /monitor/ },
+      { type: 'problem', name: /^Allow .*'a'/ },
+      { type: 'problem', name: /^Deny .*'b'/ },
+    ]),
+  )
 })
 
 t.test('a selection keeps the denying ACLs that restrict a selected allowing one', async (t) => {
@@ -69,17 +73,17 @@ t.test('an ACL is withheld if lograft cannot enforce its restriction', async (t)
       deny('payroll', restriction),
     ])
     t.strictSame(allows, [allow('orders')])
-    t.match(remarks, [
-      { type: 'problem', name: /prefix 'pay'/, message: /cannot enforce Deny/ },
-      { type: 'note' },
-    ])
+    t.match(
+      remarks,
+      whole([{ type: 'problem', name: /prefix 'pay'/, message: /cannot enforce Deny/ }, { type: 'note' }]),
+    )
   }
 })
 
 t.test("an ACL is withheld if it would open the target's own topics", async (t) => {
   const { allows, remarks } = plan([allow('*'), allow('orders')], [], { foreignTopics: ['payroll'] })
   t.strictSame(allows, [allow('orders')])
-  t.match(remarks, [{ type: 'problem', message: /payroll/ }])
+  t.match(remarks, whole([{ type: 'problem', message: /payroll/ }]))
 })
 
 t.test('a host that matches no client in Kafka does not begin to match', async (t) => {

@@ -1,5 +1,6 @@
 import t from 'tap'
 import { hidesConfigs, planConfigs, type TargetTopic } from '../../../src/tools/migrate/config-plan.ts'
+import { whole } from '../../support/whole.ts'
 
 type Values = Record<string, string | null>
 
@@ -77,7 +78,7 @@ t.test('each config that is left out or lowered gets a note', async (t) => {
   }
   const { changes, notes } = plan(own)
   t.strictSame(changes, { 'min.insync.replicas': '1' })
-  t.match(notes, Object.keys(own))
+  t.match(notes, whole(Object.keys(own)))
   t.match(notes[1], 'its value is true, and that is not supported')
   t.match(plan(own, {}, {}, { replicationFactor: 3, hasObjectStore: true }).changes, {
     'min.insync.replicas': '2',

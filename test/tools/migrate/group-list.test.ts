@@ -7,6 +7,7 @@ import { listSourceGroups } from '../../../src/tools/migrate/group-list.ts'
 import { NameSelection } from '../../../src/tools/migrate/selection.ts'
 import { Side } from '../../../src/tools/migrate/side.ts'
 import { ScriptedBroker } from '../../client/scripted-broker.ts'
+import { whole } from '../../support/whole.ts'
 import { Side as Clients } from './records/fixture.ts'
 
 const billing = { groupId: 'billing', protocolType: '', groupState: 'Empty', groupType: 'classic' }
@@ -42,16 +43,19 @@ t.test('a coordinator that is down is a problem, unless all groups are named', a
   const { state, list } = await start(t)
   t.strictSame((await list()).gaps, [])
   state.isDown = true
-  t.match((await list()).gaps, [{ type: 'problem', message: 'no leader for __consumer_offsets-0' }])
+  t.match((await list()).gaps, whole([{ type: 'problem', message: 'no leader for __consumer_offsets-0' }]))
   t.strictSame((await list('billing')).gaps, [])
 })
 
 t.test('for a user who may not see the coordinators, any broker that is down is a problem', async (t) => {
   const { state, list } = await start(t)
   state.isDenied = true
-  t.match((await list()).gaps, [{ type: 'note', message: 'needs Describe on the topic __consumer_offsets' }])
+  t.match(
+    (await list()).gaps,
+    whole([{ type: 'note', message: 'needs Describe on the topic __consumer_offsets' }]),
+  )
   state.isDown = true
-  t.match((await list()).gaps, [{ type: 'problem', message: 'broker 7 is down' }])
+  t.match((await list()).gaps, whole([{ type: 'problem', message: 'broker 7 is down' }]))
 })
 
 t.test('the listing is repeated if a coordinator was elected meanwhile, or is loading', async (t) => {

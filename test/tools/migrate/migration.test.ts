@@ -7,6 +7,7 @@ import type { ClusterOptions } from '../../../src/testkit/embedded/embedded.ts'
 import { Importer } from '../../../src/tools/migrate/records/importer.ts'
 import { NameSelection } from '../../../src/tools/migrate/selection.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { commit, follow, migrate, migratingCluster, migrationOf, textOf } from './fixture.ts'
 import { compacted, expectSame, first, type Side, startSides, topic } from './records/fixture.ts'
 
@@ -339,6 +340,6 @@ t.test('a limit without effect on a snapshot topic is copied', async (t) => {
     })
     await sides.source.admin.alterConfigs(ledger, { 'cleanup.policy': 'snapshot' })
     t.notMatch(await migrate(sides), 'problem')
-    t.match(await sides.target.admin.describeConfigs(ledger, ['retention.bytes']), [{ value }])
+    t.match(await sides.target.admin.describeConfigs(ledger, ['retention.bytes']), whole([{ value }]))
   }
 })

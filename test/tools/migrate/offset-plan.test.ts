@@ -1,5 +1,6 @@
 import t from 'tap'
 import { planOffsets, type TargetGroup } from '../../../src/tools/migrate/offset-plan.ts'
+import { whole } from '../../support/whole.ts'
 
 const at = (offset: number, metadata = 'm') => ({ topic: 'orders', partition: 0, offset, metadata })
 
@@ -49,7 +50,7 @@ t.test('a change of the metadata alone is copied', async (t) => {
 t.test('no offset lies beyond the copied records', async (t) => {
   assertPlan({ source: 50, copiedEnd: 20 }, [at(20, '')])
   assertPlan({ source: 50, target: 30, copiedEnd: 20 }, [])
-  t.match(plan({ source: 500 }), { commits: [at(100, '')], notes: [/after the end of orders-0/] })
+  t.match(plan({ source: 500 }), whole({ commits: [at(100, '')], notes: [/after the end of orders-0/] }))
 })
 
 t.test('an offset is rewound only if this process has copied it', async () => {
@@ -70,5 +71,5 @@ t.test('a group that has had consumers in the target keeps its offsets', async (
 
 t.test('a group that is further in the target gets a warning of skipped records', async (t) => {
   const { notes } = plan({ source: 5, target: 9, state: 'used' })
-  t.match(notes, [/orders-0 \(source 5, target 9\).* may have skipped/])
+  t.match(notes, whole([/orders-0 \(source 5, target 9\).* may have skipped/]))
 })

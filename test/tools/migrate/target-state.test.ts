@@ -12,6 +12,7 @@ import { describeCopies, requestPromotion } from '../../../src/tools/cli/copies.
 import { Importer } from '../../../src/tools/migrate/records/importer.ts'
 import { NameSelection } from '../../../src/tools/migrate/selection.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { commit, follow, migrate, migratingCluster } from './fixture.ts'
 import { first, type Side, type Sides, type SidesOptions, startSides, topic } from './records/fixture.ts'
 
@@ -131,7 +132,7 @@ t.test("only its migration discards a standby's snapshots, and only until the pr
   await migrate(sides)
   await promote(sides)
   await t.rejects(new Admin(migratingCluster(sides)).discardSnapshot({ ...first, offset: 1 }), refusal)
-  t.match(await target.client.snapshots.list(topic), [{ offset: 1 }])
+  t.match(await target.client.snapshots.list(topic), whole([{ offset: 1 }]))
 })
 
 t.test('a standby follows names, replacements and retirements', async (t) => {
@@ -144,14 +145,15 @@ t.test('a standby follows names, replacements and retirements', async (t) => {
   await source.client.snapshots.save({ ...slow, content: 'state' })
   await source.client.snapshots.save({ ...fast, content: 'state', keepHistory: true })
   t.equal(await migrate(sides, { isReadOnly: true }), '')
-  t.match(await target.client.snapshots.list(topic, { name: 'slow' }), [slow])
+  t.match(await target.client.snapshots.list(topic, { name: 'slow' }), whole([slow]))
   await t.rejects(target.admin.retireSnapshots({ topic, name: 'slow', allowLoss: true }), refusal)
   await source.admin.retireSnapshots({ topic, name: 'slow', allowLoss: true })
   await source.client.snapshots.save({ ...fast, content: 'corrected', replace: true })
   t.equal(await migrate(sides), '')
-  t.match(await target.client.snapshots.series(topic), [
-    { keepsHistory: true, snapshots: [{ ...fast, sizeBytes: 9 }] },
-  ])
+  t.match(
+    await target.client.snapshots.series(topic),
+    whole([{ keepsHistory: true, snapshots: [{ ...fast, sizeBytes: 9 }] }]),
+  )
 })
 
 t.test('a standby keeps a name that the source has lost', async (t) => {
@@ -167,7 +169,7 @@ t.test('a standby keeps a name that the source has lost', async (t) => {
   await source.admin.deleteRecords([{ ...companion, before: end!.offset }])
   await save('running', 2)
   await migrate(sides)
-  t.match(await target.client.snapshots.list(topic, { name: 'stopped' }), [{ offset: 1 }])
+  t.match(await target.client.snapshots.list(topic, { name: 'stopped' }), whole([{ offset: 1 }]))
 })
 
 for (const name of ['default', 'named']) {
@@ -182,7 +184,7 @@ for (const name of ['default', 'named']) {
     await source.admin.deleteRecords([{ topic: `__snapshots.${topic}`, partition: 0, before: 'end' }])
     await migrate(sides)
     t.strictSame(await target.range(), [1, 2])
-    t.match(await target.client.snapshots.list(topic, { name }), [{ offset: 1 }])
+    t.match(await target.client.snapshots.list(topic, { name }), whole([{ offset: 1 }]))
   })
 }
 

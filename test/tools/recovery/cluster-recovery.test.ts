@@ -4,6 +4,7 @@ import t from 'tap'
 import { inspect } from '../../../src/tools/recovery/inspection.ts'
 import type { RecoveryInput, RecoveryPlan } from '../../../src/tools/recovery/recovery-plan.ts'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 import { recover, withStopped } from './offline.ts'
 
 const run = (brokers: number, scenario: (cluster: SimulatedCluster) => Promise<void>) =>
@@ -104,7 +105,7 @@ t.test('old members are fenced as soon as they reach a survivor, also after they
     await cluster.start(2, 3)
     await cluster.start(1)
     await cluster.until(() => !cluster.machine(2).isRunning && !cluster.machine(3).isRunning)
-    t.match(cluster.eventsOf(2, 'broker.fenced'), [{ message: /recovered without this broker/ }])
+    t.match(cluster.eventsOf(2, 'broker.fenced'), whole([{ message: /recovered without this broker/ }]))
     t.strictSame(await cluster.consume('orders'), ['0 a'])
     await cluster.stop(1)
     await t.rejects(cluster.start(2), { name: 'DataFolderRefused', message: /is fenced/ })

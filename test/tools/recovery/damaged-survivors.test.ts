@@ -4,6 +4,7 @@ import t from 'tap'
 import { keptCopiesIn } from '../../../src/broker/storage/kept-copies.ts'
 import { inspect } from '../../../src/tools/recovery/inspection.ts'
 import { SimulatedCluster, values } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 import { recover, withStopped } from './offline.ts'
 
 const settings = {
@@ -48,7 +49,7 @@ for (const how of ['missing', 'short'] as const) {
       const machines = [cluster.machine(1)]
       const survivors = await withStopped(cluster.clock, machines, (all) => Promise.all(all.map(inspect)))
       const { partitions } = await recover(cluster.clock, machines, { survivors })
-      t.match(partitions, [{ loss: 'tail', endOffset: 40, hasHoles: true, holes: [hole] }])
+      t.match(partitions, whole([{ loss: 'tail', endOffset: 40, hasHoles: true, holes: [hole] }]))
       for (const id of [2, 3]) cluster.machine(id).wipeDisk()
       await cluster.start(1)
       await cluster.start(2, 3)
@@ -64,9 +65,10 @@ for (const how of ['missing', 'short'] as const) {
 t.test('a stray byte costs the only survivor no record', (t) =>
   run(3, async (cluster, records, [, second = '']) => {
     cluster.write(1, second, Buffer.concat([cluster.files(1).get(second)!, Buffer.from('\n')]))
-    t.match((await recover(cluster.clock, [cluster.machine(1)])).partitions, [
-      { loss: 'tail', endOffset: 40 },
-    ])
+    t.match(
+      (await recover(cluster.clock, [cluster.machine(1)])).partitions,
+      whole([{ loss: 'tail', endOffset: 40 }]),
+    )
     await cluster.start(1)
     t.strictSame(await cluster.consume('orders'), records)
   }),
@@ -79,7 +81,7 @@ t.test('a last copy that was set aside before the recovery does not expire', (t)
     await cluster.until(() => reasonsOn(cluster, 1).length > 0)
     await cluster.stop()
     t.strictSame(reasonsOn(cluster, 1), ['damaged'])
-    t.match((await recover(cluster.clock, [cluster.machine(1)])).partitions, [{ loss: 'all' }])
+    t.match((await recover(cluster.clock, [cluster.machine(1)])).partitions, whole([{ loss: 'all' }]))
     t.strictSame(reasonsOn(cluster, 1), ['loss'])
   }),
 )
@@ -107,9 +109,9 @@ t.test('a plan still names a missing segment after a dry run and a power loss', 
           withStopped(cluster.clock, [machine], async ([broker]) =>
             Object.values((await inspect(broker!)).replicas).flatMap((replica) => replica?.holes ?? []),
           )
-        t.match(await holes(), [{ offset: baseOf(second) }])
+        t.match(await holes(), whole([{ offset: baseOf(second) }]))
         machine.losePower()
-        t.match(await holes(), [{ offset: baseOf(second) }], `seed ${seed}`)
+        t.match(await holes(), whole([{ offset: baseOf(second) }]), `seed ${seed}`)
       },
       seed,
     )

@@ -5,6 +5,7 @@ import type { Client } from '../../../client/client.ts'
 import type { Transaction } from '../../../client/transactions/transaction.ts'
 import type { SettingValues } from '../../support/settings.ts'
 import { type Files, SimulatedCluster, without } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 import { recover } from './offline.ts'
 
 const transactionsTopic = '__transaction_state'
@@ -162,7 +163,10 @@ t.test('a prepared commit is completed where its marker is lost', (t) =>
     await scenario.strike('orders', groupsTopic)
     await cluster.pass(3000)
     t.strictSame(await scenario.committed(), ['a'])
-    t.match(await cluster.withClient((client) => client.admin().committedOffsets('billing')), [{ offset: 1 }])
+    t.match(
+      await cluster.withClient((client) => client.admin().committedOffsets('billing')),
+      whole([{ offset: 1 }]),
+    )
   }),
 )
 

@@ -4,6 +4,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import t from 'tap'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { commandsFor, jsonLines, lograft } from '../cli/executable.ts'
 import { filled, Processes } from './processes.ts'
 
@@ -86,9 +87,12 @@ t.test('two survivors on different machines, and a broker that returns with an e
   )
   const first = await recover([one, ...exports, '--skip-offsets', '100', '--yes', '--json'])
   t.match(first, { code: 0, stderr: /with the same files and options for broker 2\./ })
-  t.match(jsonLines(first), [
-    { survivors: [1, 2], lostBrokers: [3], unaffected: 4, partitions: [{ topic: 'gone', loss: 'all' }] },
-  ])
+  t.match(
+    jsonLines(first),
+    whole([
+      { survivors: [1, 2], lostBrokers: [3], unaffected: 4, partitions: [{ topic: 'gone', loss: 'all' }] },
+    ]),
+  )
   t.match(await recover([one, ...exports, '--yes']), { code: 0, stderr: /is complete here/ })
   t.match(await recover([two, ...exports, '--skip-offsets', '100', '--yes']), { code: 0 })
   t.notOk(existsSync(`${two}/recovery.json`))

@@ -4,6 +4,7 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import t from 'tap'
 import { FrameBuilder, fileIdBytes } from '../../../src/log/wal/frames.ts'
+import { whole } from '../../support/whole.ts'
 import { jsonLines, lograft } from '../cli/executable.ts'
 import { filled, Processes } from './processes.ts'
 
@@ -27,10 +28,13 @@ t.test('the damaged range is listed and given up, and everything else is kept', 
   const damaged = Buffer.from(readFileSync(segment, 'latin1').replace('second', 'SECOND'), 'latin1')
   writeFileSync(segment, damaged)
   rmSync(missing, { recursive: true })
-  t.match(jsonLines(await repair('--dry-run', '--json')), [
-    { topic: 'corrupt', lost: [{ firstOffset: 1, lastOffset: 1 }], nextOffset: 3, isEndKnown: true },
-    { topic: 'missing', nextOffset: 0, isEndKnown: false },
-  ])
+  t.match(
+    jsonLines(await repair('--dry-run', '--json')),
+    whole([
+      { topic: 'corrupt', lost: [{ firstOffset: 1, lastOffset: 1 }], nextOffset: 3, isEndKnown: true },
+      { topic: 'missing', nextOffset: 0, isEndKnown: false },
+    ]),
+  )
   t.match(await repair(), { code: 2, stderr: /nothing was changed/ })
   t.strictSame(readFileSync(segment), damaged)
 
@@ -42,7 +46,7 @@ t.test('the damaged range is listed and given up, and everything else is kept', 
   const kept = readdirSync(corrupt).filter((name) => name.endsWith('.cut'))
   t.match(
     kept.map((name) => readFileSync(`${corrupt}/${name}`, 'latin1')),
-    [/SECOND/],
+    whole([/SECOND/]),
   )
 
   await cluster.start(1)

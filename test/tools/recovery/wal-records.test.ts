@@ -3,6 +3,7 @@
 import t from 'tap'
 import { flipBit } from '../../broker/repair/flip-bit.ts'
 import { type Files, SimulatedCluster } from '../../support/simulated-cluster.ts'
+import { whole } from '../../support/whole.ts'
 import { recover } from './offline.ts'
 
 const segmentName = '00000000000000000000.log'
@@ -40,7 +41,7 @@ t.test('a recovery continues after them', (t) =>
   SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
     await crash(cluster)
     const { partitions } = await recover(cluster.clock, [cluster.machine(1)])
-    t.match(partitions, [{ topic: 'orders', endOffset: 4 }])
+    t.match(partitions, whole([{ topic: 'orders', endOffset: 4 }]))
     await cluster.start(1)
     t.strictSame(await cluster.consume('orders'), all)
   }),
@@ -61,7 +62,7 @@ t.test('a recovery from one survivor with a damaged batch loses only that batch'
   SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
     await crash(cluster, corrupt)
     const { partitions } = await recover(cluster.clock, [cluster.machine(1)])
-    t.match(partitions, [{ loss: 'tail', endOffset: 4, hasHoles: true }])
+    t.match(partitions, whole([{ loss: 'tail', endOffset: 4, hasHoles: true }]))
     await cluster.start(1)
     t.equal(await cluster.produce('orders', ['new']), 4)
     t.strictSame(await cluster.consume('orders'), [...all.toSpliced(1, 1), '4 new'])
@@ -103,9 +104,10 @@ t.test('a recovery keeps the committed offsets before a damaged batch', (t) =>
     flipBit(cluster, 1, path.replace(`/${segmentName}`, ''), 'last-group')
     await recover(cluster.clock, [cluster.machine(1)])
     await cluster.start(1)
-    t.match(await cluster.withClient((client) => client.admin().committedOffsets('first-group')), [
-      { offset: 1 },
-    ])
+    t.match(
+      await cluster.withClient((client) => client.admin().committedOffsets('first-group')),
+      whole([{ offset: 1 }]),
+    )
   }),
 )
 

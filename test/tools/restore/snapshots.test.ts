@@ -9,6 +9,7 @@ import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 import type { SimObjectStore } from '../../../src/testkit/world/sim-object-store.ts'
 import { TieredCluster } from '../../remote/upload/fixture.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { boundsOf, type Running, run, send, values } from '../backup/site.ts'
 import { newStore, tiered, untilUploaded, withStore } from '../tiered-site.ts'
 
@@ -88,7 +89,7 @@ t.test('the store has the kept snapshots, and none once tiering is off', async (
   }
   await until('the oldest is removed', () => partsIn(store).length === 2)
   const restored = await restoreAfterLoss(t, store, site)
-  t.match(await restored.client.snapshots.list('state'), [{ offset: 4 }, { offset: 6 }])
+  t.match(await restored.client.snapshots.list('state'), whole([{ offset: 4 }, { offset: 6 }]))
   await untilNamed(store, restored, 6)
   const off = { 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' }
   await restored.client.admin().alterConfigs({ type: 'topic', name: 'state' }, off)
@@ -133,7 +134,7 @@ t.test('names are restored with their snapshots and holds, and a retired one lea
   t.equal(await text((await snapshots.restore({ ...place, name: 'slow', version: 2 }))!.content), 'slow')
   t.match(
     (await snapshots.series('state')).find(({ name }) => name === 'audit'),
-    { keepsHistory: true, snapshots: [{ offset: 5 }] },
+    whole({ keepsHistory: true, snapshots: [{ offset: 5 }] }),
   )
   await untilNamed(store, restored, 5)
   const ownParts = () => partsIn(store).filter((key) => key.startsWith(restored.cluster.clusterId))
@@ -231,7 +232,7 @@ t.test('snapshots return from the store when the partition that holds them is lo
     await tier.start()
     const list = () => cluster.withClient((client) => client.snapshots.list('orders'))
     await cluster.until(async () => (await list()).length > 0)
-    t.match(await list(), [{ offset: 7 }])
+    t.match(await list(), whole([{ offset: 7 }]))
   }),
 )
 

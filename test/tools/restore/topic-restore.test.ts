@@ -12,6 +12,7 @@ import type { ClusterOptions } from '../../../src/testkit/embedded/embedded.ts'
 import type { SimObjectStore } from '../../../src/testkit/world/sim-object-store.ts'
 import { batchOf } from '../../handlers/fixture.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { boundsOf, consume, logger, run, send, values } from '../backup/site.ts'
 import { commandsFor } from '../cli/executable.ts'
 import { newStore, objectsOf, tiered, untilUploaded, withStore } from '../tiered-site.ts'
@@ -95,10 +96,11 @@ t.test(
       { endOffset: 0 },
       { logStart: 0, endOffset: ends[2] },
     ]
-    t.match(await admin.listRemoteTopics(), [
-      { name: 'orders', clusterId: old.cluster.clusterId, partitions: extents },
-    ])
-    t.match(await admin.restoreTopic('orders'), { name: 'orders', partitions: extents })
+    t.match(
+      await admin.listRemoteTopics(),
+      whole([{ name: 'orders', clusterId: old.cluster.clusterId, partitions: extents }]),
+    )
+    t.match(await admin.restoreTopic('orders'), whole({ name: 'orders', partitions: extents }))
     const own = (await admin.describeConfigs({ type: 'topic', name: 'orders' })).filter(
       ({ source }) => source === 'topic',
     )
@@ -144,9 +146,10 @@ t.test('offsets above 2^32 and high leader epochs survive a failover', async (t)
   t.ok(leaderEpoch > 500, 'the epoch is above that of the records')
   await site.cluster.brokers.find(({ nodeId }) => nodeId === leader)?.stop()
   t.strictSame(await consume(site, 'orders'), [`0@${offset} =old`, `0@${offset + 1} next=next`])
-  t.match(await admin.describeConfigs({ type: 'topic', name: 'orders' }, ['retention.bytes']), [
-    { value: '1000000' },
-  ])
+  t.match(
+    await admin.describeConfigs({ type: 'topic', name: 'orders' }, ['retention.bytes']),
+    whole([{ value: '1000000' }]),
+  )
 })
 
 t.test(
@@ -178,7 +181,10 @@ t.test(
 
     const leader = (await admin.describeTopics(['orders']))[0]?.partitions[1]?.leader
     await site.cluster.brokers.find(({ nodeId }) => nodeId === leader)?.stop()
-    t.match(await admin.restoreTopic('orders'), { partitions: [{ endOffset: 101 }, { endOffset: 101 }] })
+    t.match(
+      await admin.restoreTopic('orders'),
+      whole({ partitions: [{ endOffset: 101 }, { endOffset: 101 }] }),
+    )
     t.match(await sent, { offset: 101 })
     t.strictSame((await consumed).slice(0, 2), ['0@100 =old', '1@100 =old'])
     await t.rejects(admin.restoreTopic('orders'), {
@@ -253,10 +259,13 @@ t.test('a damaged manifest stops the restore before it begins, unless it is skip
   const moved = plant(store, { topicId: uuid(2) })
   store.objects.set(moved.replace(uuid(2), uuid(3)), store.objects.get(moved) as Buffer)
   store.objects.delete(moved)
-  t.match(await admin.listRemoteTopics(), [
-    { name: null, partitions: [{ damage: /describes a different partition/ }] },
-    { name: 'orders', partitions: [{ damage: /fails its checksum/ }, { damage: null }] },
-  ])
+  t.match(
+    await admin.listRemoteTopics(),
+    whole([
+      { name: null, partitions: [{ damage: /describes a different partition/ }] },
+      { name: 'orders', partitions: [{ damage: /fails its checksum/ }, { damage: null }] },
+    ]),
+  )
   await t.rejects(admin.restoreTopic('orders'), /orders-0.*\.json is damaged/)
   t.strictSame(await admin.listTopics(), [])
   await admin.restoreTopic('orders', { skipDamaged: true })

@@ -8,6 +8,7 @@ import t, { type Test } from 'tap'
 import { newDirectory } from '../../support/directory.ts'
 import { HostProcess } from '../../support/host-process.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { commandsFor, lograft } from '../cli/executable.ts'
 import { fillTopic, readAll, startHost } from './fixture.ts'
 
@@ -83,7 +84,7 @@ t.test('a host with records on its second broker', options, async (t) => {
       rmSync(`${dataDir}/brokers/secret`)
       host = startHost(t, ...flagsOf(dataDir, 1))
       const { bootstrap, brokers } = await host.ready()
-      t.match(brokers, [{ nodeId: 1, peer: /^127\.0\.0\.1:/ }])
+      t.match(brokers, whole([{ nodeId: 1, peer: /^127\.0\.0\.1:/ }]))
       t.ok(existsSync(`${dataDir}/brokers/secret`))
       t.strictSame(await readAll(bootstrap, 'orders'), ['0', '1'])
     },

@@ -11,6 +11,7 @@ import { CertificateAuthority } from '../../support/certificates.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { freePortsAt } from '../../support/ports.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { commandsFor, jsonLines, lograft, start } from '../cli/executable.ts'
 import { fillTopic, placements, probe, readAll, startHost, untilReady } from './fixture.ts'
 
@@ -26,11 +27,13 @@ t.test('three brokers are one service', options, async (t) => {
   const { bootstrap, http, brokers = [] } = await host.ready()
   t.match(
     brokers,
-    [1, 1001, 2001].map((nodeId, slot) => ({
-      nodeId,
-      bootstrap: `127.0.0.1:${port + slot}`,
-      peer: `127.0.0.1:${port + 1000 + slot}`,
-    })),
+    whole(
+      [1, 1001, 2001].map((nodeId, slot) => ({
+        nodeId,
+        bootstrap: `127.0.0.1:${port + slot}`,
+        peer: `127.0.0.1:${port + 1000 + slot}`,
+      })),
+    ),
   )
   t.equal(statSync(`${dataDir}/brokers/secret`).mode & 0o777, 0o600)
   await untilReady(http)
@@ -102,7 +105,7 @@ t.test('three brokers are one service', options, async (t) => {
 
   await t.test('the offline commands cover all brokers', async (t) => {
     const verified = jsonLines(await lograft(['log', 'verify', dataDir, '--json']))
-    t.match(verified, [{ findings: 0 }])
+    t.match(verified, whole([{ findings: 0 }]))
     t.match(await lograft(['log', 'repair', dataDir, '--topic', 'orders']), {
       code: 0,
       stderr: /Checked 6 logs/,
@@ -148,7 +151,7 @@ t.test('a single broker grows, shrinks after draining, and grows again', options
   t.equal(await host.stop(), 0)
 
   host = withBrokers(1)
-  t.match((await host.ready()).brokers, [{ nodeId: 1 }])
+  t.match((await host.ready()).brokers, whole([{ nodeId: 1 }]))
   t.equal(await host.stop(), 0)
   t.ok(existsSync(`${dataDir}/brokers/1001.removed`))
 
@@ -160,7 +163,7 @@ t.test('a single broker grows, shrinks after draining, and grows again', options
 
   host = withBrokers(2)
   const { bootstrap, brokers } = await host.ready()
-  t.match(brokers, [{ nodeId: 1 }, { nodeId: 101_001 }], 'a removed id is not used again')
+  t.match(brokers, whole([{ nodeId: 1 }, { nodeId: 101_001 }]), 'a removed id is not used again')
   t.strictSame(await readAll(bootstrap, 'before'), ['0', '1'])
   await commandsFor(bootstrap).run('cluster', 'decommission', '101001')
   await until('it has left', () => host.events('host.broker.removed').length === 1)

@@ -6,6 +6,7 @@ import type { ChildBroker } from '../../../src/tools/supervisor/child-broker.ts'
 import { sortStored } from '../../../src/tools/supervisor/layout.ts'
 import type { BrokerEnding } from '../../../src/tools/supervisor/messages.ts'
 import { Supervisor } from '../../../src/tools/supervisor/supervisor.ts'
+import { whole } from '../../support/whole.ts'
 
 const crash: BrokerEnding = { kind: 'failed', reason: 'a crash', isPermanent: false }
 const fenced: BrokerEnding = { kind: 'failed', reason: 'fenced', isPermanent: true }
@@ -173,10 +174,13 @@ t.test('without its first broker a host gets no new ones, moves HTTP, and ends w
     endings: new Map([[1, removed]]),
   })
   t.strictSame(outcome, { ready: [1001] })
-  t.match(messages, [
-    /broker 1 has left the cluster\. Keep the data directory/,
-    /broker 1001 has stopped\. It is restarted/,
-  ])
+  t.match(
+    messages,
+    whole([
+      /broker 1 has left the cluster\. Keep the data directory/,
+      /broker 1001 has stopped\. It is restarted/,
+    ]),
+  )
   t.ok(processOf(1001).servesHttp)
   processOf(1001).end(removed)
   await clock.advance(0)
@@ -190,7 +194,7 @@ t.test('a stop cancels restarts, and kills a broker that takes too long', async 
   await clock.advance(0)
   const stopped = supervisor.stop(9500)
   await clock.advance(9500)
-  t.match(await stopped, [/^broker 2001 was killed/])
+  t.match(await stopped, whole([/^broker 2001 was killed/]))
   t.equal(launched.length, 3)
   t.equal(clock.pendingTimers, 0)
 })

@@ -8,6 +8,7 @@ import { firstIdOf } from '../../../src/tools/supervisor/layout.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { freePortsAt } from '../../support/ports.ts'
 import { until } from '../../support/until.ts'
+import { whole } from '../../support/whole.ts'
 import { placements, readAll, startHost, untilReady } from './fixture.ts'
 
 const timeout = 600_000
@@ -67,7 +68,7 @@ t.test('three hosts of two brokers survive the loss of any host', { timeout }, a
     const host = start(id)
     hosts.set(id, host)
     const { http, brokers } = await host.ready()
-    t.match(brokers, [{ nodeId: id }, { nodeId: id + 1000 }])
+    t.match(brokers, whole([{ nodeId: id }, { nodeId: id + 1000 }]))
     await untilReady(http)
   }
 

@@ -1,5 +1,6 @@
 import { Command, Option } from 'commander'
 import t from 'tap'
+import { whole } from '../../support/whole.ts'
 import { commandLinesOf, usageBreaks, usageErrorOf } from './command-lines.ts'
 import { pageOf } from './manual.ts'
 
@@ -48,6 +49,6 @@ t.test("a page's command line with a removed flag is rejected", async (t) => {
   )
   t.match(
     lines.map((words) => usageErrorOf(changed, words)),
-    [null, /unknown option '--json'/],
+    whole([null, /unknown option '--json'/]),
   )
 })

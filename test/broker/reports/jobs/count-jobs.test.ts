@@ -13,6 +13,7 @@ import { groupId, startQueue } from '../../../handlers/share/queue.ts'
 import { untilEvicted } from '../../../remote/until-evicted.ts'
 import type { Node } from '../../../support/node.ts'
 import { SimulatedCluster } from '../../../support/simulated-cluster.ts'
+import { whole } from '../../../support/whole.ts'
 import { clientFor, clusterFor } from '../../../testkit/embedded/fixture.ts'
 import { Queue, target } from '../../dead-letters/queue.ts'
 
@@ -193,7 +194,7 @@ t.test('jobs in the object store count if they are plain or were counted before'
   await client.producer().send({ topic: 'jobs', value: 'later', delayMs: 600_000 })
   await client.producer().send({ topic: 'jobs', value: 'now' })
   const before = await admin.jobCounts(groupId)
-  t.match(before.topics, [{ ready: 1, delayed: 1 }])
+  t.match(before.topics, whole([{ ready: 1, delayed: 1 }]))
   await admin.alterConfigs(
     { type: 'topic', name: 'jobs' },
     { 'remote.storage.enable': 'true', 'local.retention.ms': '0' },

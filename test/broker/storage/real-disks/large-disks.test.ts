@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { sumOf } from '../../../../src/base/sum.ts'
 import { describeFullBrokers } from '../../../../src/operations/space/full-brokers.ts'
+import { whole } from '../../../support/whole.ts'
 import { commandsFor } from '../../../tools/cli/executable.ts'
 import { Scene } from './scene.ts'
 import { mebibyte, unavailable } from './small-disk.ts'
@@ -52,7 +53,7 @@ t.test('the advised command frees a disk of 40 GB, and keeps the newest records'
   const scene = await launch(t, 40, 900)
   await scene.fill('large')
   const [broker] = await describeFullBrokers(scene.client, [1], [])
-  t.match(broker?.topics, [{ command: /^lograft topic trim large/ }, { command: null }])
+  t.match(broker?.topics, whole([{ command: /^lograft topic trim large/ }, { command: null }]))
   const [, ...words] = broker?.topics[0]?.command?.split(' ') ?? []
   t.equal((await commandsFor(scene.node(1).bootstrap).run(...words)).code, 0)
   await scene.untilRecovered()

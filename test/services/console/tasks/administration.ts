@@ -2,6 +2,7 @@
 import type { Test } from 'tap'
 import { readVersion } from '../../../../src/io/package-files.ts'
 import { onCluster, onTopic } from '../../../../src/protocol/acl.ts'
+import { whole } from '../../../support/whole.ts'
 import { passwordOf, SecuredBrokers } from '../../http/access/secured.ts'
 import { basic } from '../../http/send.ts'
 import type { ConsoleTab } from '../browser.ts'
@@ -35,7 +36,10 @@ export function administrationTasks(t: Test, { browser }: Pick<TaskContext, 'bro
 
   t.test('a topic shows its cleanup policy, is emptied, and gets partitions', async (t) => {
     const { tab, kafka } = await signedIn(t, 'admin')
-    t.match(await tab.rows('Topics', 'orders'), [['orders', 'delete', '1', '1', '1', / B$/, /^(\d|–)/]])
+    t.match(
+      await tab.rows('Topics', 'orders'),
+      whole([['orders', 'delete', '1', '1', '1', / B$/, /^(\d|–)/]]),
+    )
     await tab.link('orders').click()
     await tab.rows('Records', 'obsolete')
     await submit(tab, 'Empty topic', confirmation, 'Empty')
@@ -51,7 +55,7 @@ export function administrationTasks(t: Test, { browser }: Pick<TaskContext, 'bro
     await tab.button('Close').click()
     await submit(tab, 'Add partitions', { 'New total': '4' }, 'Add')
     await tab.sees('Topic orders has cleanup.policy=compact')
-    t.match(await kafka.describeTopics(['orders']), [{ partitions: { length: 3 } }])
+    t.match(await kafka.describeTopics(['orders']), whole([{ partitions: { length: 3 } }]))
     await tab.page.getByLabel('Add the partitions anyway').check()
     await tab.button('Add').click()
     await tab.link('Records of partition 3').waitFor()
@@ -151,6 +155,6 @@ export function administrationTasks(t: Test, { browser }: Pick<TaskContext, 'bro
     }
     t.equal((await kafka.describeAcls()).length, 3)
     await tab.go('topics')
-    t.match(await tab.rows('Topics', 'orders'), [['orders', '–', '1', '1', '1', / B$/, /^(\d|–)/]])
+    t.match(await tab.rows('Topics', 'orders'), whole([['orders', '–', '1', '1', '1', / B$/, /^(\d|–)/]]))
   })
 }

@@ -1,6 +1,7 @@
 import type { Test } from 'tap'
 import { Client } from '../../../../client/client.ts'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
+import { whole } from '../../../support/whole.ts'
 import { openTab, type TaskContext } from './context.ts'
 
 export function clusterTasks(t: Test, context: TaskContext): void {
@@ -32,9 +33,10 @@ export function clusterTasks(t: Test, context: TaskContext): void {
     await tab.go('cluster')
     t.equal((await tab.rows('Leaders and followers', 'Leader')).length, 20)
     await tab.fill({ 'Filter by topic': 'tenant-1234' })
-    t.match(await tab.rows('Leaders and followers', 'tenant-1234'), [
-      ['tenant-1234.events', '0', 'Leader', '1'],
-    ])
+    t.match(
+      await tab.rows('Leaders and followers', 'tenant-1234'),
+      whole([['tenant-1234.events', '0', 'Leader', '1']]),
+    )
   })
 
   t.test('a full broker is named, with the command that frees its largest topic', async (t) => {
@@ -49,9 +51,10 @@ export function clusterTasks(t: Test, context: TaskContext): void {
     await tab.go('overview')
     await tab.sees('Out of disk space: broker 1')
     await tab.link('Show').click()
-    t.match(await tab.rows('Largest topics of broker 1'), [
-      ['orders', /MiB/, `lograft topic empty orders --bootstrap ${cluster.bootstrap.join()}`],
-    ])
+    t.match(
+      await tab.rows('Largest topics of broker 1'),
+      whole([['orders', /MiB/, `lograft topic empty orders --bootstrap ${cluster.bootstrap.join()}`]]),
+    )
   })
 
   t.test('the cluster page shows a failover, and the return of the broker', async (t) => {

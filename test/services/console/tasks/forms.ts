@@ -1,5 +1,6 @@
 /** A form sends what it shows, keeps what was typed, and shows only its last outcome. */
 import type { Test } from 'tap'
+import { whole } from '../../../support/whole.ts'
 import { avroRecord, type BrokerContext, openTab } from './context.ts'
 
 export function formTasks(t: Test, context: BrokerContext): void {
@@ -54,7 +55,7 @@ export function formTasks(t: Test, context: BrokerContext): void {
     await tab.fill({ Schema: '"string"' })
     await tab.button('Register').click()
     await tab.sees('would reject')
-    t.match(await notices(), [/^(?!.*oldSchema:)The registry would reject/s])
+    t.match(await notices(), whole([/^(?!.*oldSchema:)The registry would reject/s]))
     await tab.fill({ Schema: avroRecord('a', 'b') })
     await tab.button('Check').click()
     await tab.sees('valid and compatible')
@@ -76,6 +77,6 @@ export function formTasks(t: Test, context: BrokerContext): void {
     await tab.field('Key').press('Enter')
     await tab.button('Produce').click()
     await tab.sees('Stored in partition')
-    t.match((await request('GET', '/api/topics/keyed/records')).body, [{ key: /^k$/ }])
+    t.match((await request('GET', '/api/topics/keyed/records')).body, whole([{ key: /^k$/ }]))
   })
 }

@@ -1,4 +1,5 @@
 import type { Test } from 'tap'
+import { whole } from '../../../support/whole.ts'
 import { phone } from '../browser.ts'
 import { markup, openTab, type TaskContext } from './context.ts'
 
@@ -11,10 +12,13 @@ export function groupTasks(t: Test, context: TaskContext): void {
     const tab = await openTab(t, context)
     await tab.go('groups')
     await tab.button('Lag').click()
-    t.match(await tab.rows('Groups', 'analytics'), [
-      ['analytics', 'orders', 'Classic', 'Empty', '0', '800,000'],
-      ['billing', 'orders', 'Classic', 'Empty', '0', '100,000'],
-    ])
+    t.match(
+      await tab.rows('Groups', 'analytics'),
+      whole([
+        ['analytics', 'orders', 'Classic', 'Empty', '0', '800,000'],
+        ['billing', 'orders', 'Classic', 'Empty', '0', '100,000'],
+      ]),
+    )
     await tab.link('billing').click()
     await tab.button('Reset offsets').click()
     await tab.choose('Reset to', 'The end')
@@ -55,11 +59,14 @@ export function groupTasks(t: Test, context: TaskContext): void {
 
         const tab = await openTab(t, context)
         await tab.go(`groups?type=${type.toLowerCase()}&filter=mailer`)
-        t.match(await tab.rows('Groups', 'Stable'), [[groupId, 'emails', type, 'Stable', '1', /^(\d|–)/]])
+        t.match(
+          await tab.rows('Groups', 'Stable'),
+          whole([[groupId, 'emails', type, 'Stable', '1', /^(\d|–)/]]),
+        )
         await tab.link(groupId).click()
         await tab.sees(type === 'Share' ? 'No ready jobs' : 'Committed')
         await tab.link(type === 'Share' ? 'Workers' : 'Members').click()
-        t.match((await tab.rows('Members'))[0]?.slice(1, 3), [/^[^/]/, /^emails \[0]$/])
+        t.match((await tab.rows('Members'))[0]?.slice(1, 3), whole([/^[^/]/, /^emails \[0]$/]))
         await tab.button('Reset offsets').click()
         await tab.sees('Stop its consumers')
 

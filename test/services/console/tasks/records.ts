@@ -1,4 +1,5 @@
 import type { Test } from 'tap'
+import { whole } from '../../../support/whole.ts'
 import { phone } from '../browser.ts'
 import { markup, openTab, type TaskContext } from './context.ts'
 
@@ -73,10 +74,13 @@ export function recordTasks(t: Test, context: TaskContext): void {
     ])
     const tab = await openTab(t, context, { permissions: ['clipboard-read', 'clipboard-write'] })
     await tab.go(`topics/${topic}`)
-    t.match(await tab.rows('Records'), [
-      ['1', '0', /\d/, 'Base64 /w==', 'Tombstone', '0', '–'],
-      ['0', '0', /\d/, 'k', '"id": 9007199254740993', '4', '67 B'],
-    ])
+    t.match(
+      await tab.rows('Records'),
+      whole([
+        ['1', '0', /\d/, 'Base64 /w==', 'Tombstone', '0', '–'],
+        ['0', '0', /\d/, 'k', '"id": 9007199254740993', '4', '67 B'],
+      ]),
+    )
     await tab.link('Offset 0 of partition 0').click()
     await tab.button('Copy link').click()
     await tab.sees('Copied')
@@ -166,7 +170,7 @@ export function recordTasks(t: Test, context: TaskContext): void {
     await tab.link('Offset 0 of partition 0').click()
     await tab.sees('Delayed until')
     await tab.sees('2099-01-31 12:00:00')
-    t.match(await tab.rows('Headers'), [['lograft-deliver-at', /^\d{13}$/]])
+    t.match(await tab.rows('Headers'), whole([['lograft-deliver-at', /^\d{13}$/]]))
   })
 
   t.test('the live view shows new records, skips a flood, and says why it has ended', async (t) => {

@@ -1,6 +1,7 @@
 import type { Test } from 'tap'
 import { Client } from '../../../../client/client.ts'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
+import { whole } from '../../../support/whole.ts'
 import { openTab, type TaskContext } from './context.ts'
 
 export function retentionTasks(t: Test, context: TaskContext): void {
@@ -21,11 +22,14 @@ export function retentionTasks(t: Test, context: TaskContext): void {
     await tab.go('topics/stock?tab=retention')
     await tab.page.locator('[title="Snapshot at 8"]').waitFor()
     await tab.link(/segments$/).click()
-    t.match(await tab.rows('Positions'), [
-      ['Log start', '8'],
-      [/^Snapshot of 2 B/, '8'],
-      ['High watermark', '12'],
-    ])
+    t.match(
+      await tab.rows('Positions'),
+      whole([
+        ['Log start', '8'],
+        [/^Snapshot of 2 B/, '8'],
+        ['High watermark', '12'],
+      ]),
+    )
     t.ok((await tab.rows('Segments')).length > 1)
   })
 

@@ -1,5 +1,6 @@
 /** A dialog decides on the current state, and never changes or re-creates something else. */
 import type { Test } from 'tap'
+import { whole } from '../../../support/whole.ts'
 import type { ConsoleTab } from '../browser.ts'
 import { avroRecord, type BrokerContext, openTab } from './context.ts'
 
@@ -93,7 +94,7 @@ export function stalePageTasks(t: Test, context: BrokerContext): void {
     await tab.button('Reset 1 partition').click()
     await tab.sees('This has changed meanwhile')
     await tab.sees('read 7 records again')
-    t.match(await admin.committedOffsets('reader'), [{ offset: 7 }])
+    t.match(await admin.committedOffsets('reader'), whole([{ offset: 7 }]))
   })
 
   t.test('a new subject does not silently extend one, and a new version does not revive one', async (t) => {

@@ -1,4 +1,5 @@
 import type { Test } from 'tap'
+import { whole } from '../../../support/whole.ts'
 import { openTab, type TaskContext } from './context.ts'
 
 export function topicTasks(t: Test, context: TaskContext): void {
@@ -11,15 +12,10 @@ export function topicTasks(t: Test, context: TaskContext): void {
     t.equal((await tab.rows('Topics', 'tenant-0045')).length, 50)
 
     await tab.button('Size').click()
-    t.match((await tab.rows('Topics', 'orders'))[0], [
-      'orders',
-      'delete',
-      '4',
-      '1',
-      '1,000,000',
-      /^\d+(\.\d+)? MiB$/,
-      /^\d/,
-    ])
+    t.match(
+      (await tab.rows('Topics', 'orders'))[0],
+      whole(['orders', 'delete', '4', '1', '1,000,000', /^\d+(\.\d+)? MiB$/, /^\d/]),
+    )
     await tab.page.reload()
     await tab.rows('Topics', 'orders')
     t.equal(await tab.page.locator('th[aria-sort=descending]').textContent(), 'Size')
@@ -39,15 +35,10 @@ export function topicTasks(t: Test, context: TaskContext): void {
     await tab.go('topics/orders')
     t.equal(await tab.stat('Records'), '1,000,000')
     await tab.link('Partitions').click()
-    t.match((await tab.rows('Partitions'))[3], [
-      '3',
-      'Broker 1: leader',
-      /\d/,
-      /^0$/,
-      '250,000',
-      '250,000',
-      /MiB/,
-    ])
+    t.match(
+      (await tab.rows('Partitions'))[3],
+      whole(['3', 'Broker 1: leader', /\d/, /^0$/, '250,000', '250,000', /MiB/]),
+    )
     await tab.link('Consumers').click()
     t.strictSame(await tab.rows('Consumers'), [
       ['analytics', 'Classic', 'Empty', '0', '800,000'],
@@ -76,7 +67,7 @@ export function topicTasks(t: Test, context: TaskContext): void {
     await edit('soon')
     await tab.page.locator('dialog [role=alert]').waitFor()
     await edit('7200000')
-    t.match((await tab.rows('Configs', 'Changed'))[0], [/^segment\.ms/, '72000002 h', 'Edit'])
+    t.match((await tab.rows('Configs', 'Changed'))[0], whole([/^segment\.ms/, '72000002 h', 'Edit']))
     await tab.button('Edit segment.ms').click()
     await tab.field('Restore the default').check()
     await tab.button('Save').click()

@@ -2,6 +2,7 @@
 /** Who an HTTP request acts as, and for how long. */
 import t from 'tap'
 import { onCluster, onGroup, onTopic } from '../../../../src/protocol/acl.ts'
+import { whole } from '../../../support/whole.ts'
 import { basic, bearer } from '../send.ts'
 import { jwtOf, SecuredBrokers, sharedToken } from './secured.ts'
 import { openTail } from './tail.ts'
@@ -161,12 +162,15 @@ t.test(
       onTopic('Describe', 'described'),
     ])
     const { body, text } = await secured.as('carol')('GET', '/api/groups/mixed')
-    t.match(body, {
-      partitions: [
-        { topic: 'described', lag: 1, lagSeconds: null },
-        { topic: 'readable', lagSeconds: Number },
-      ],
-    })
+    t.match(
+      body,
+      whole({
+        partitions: [
+          { topic: 'described', lag: 1, lagSeconds: null },
+          { topic: 'readable', lagSeconds: Number },
+        ],
+      }),
+    )
     t.notMatch(text, 'unknown')
     await secured.revoke('carol')
     await secured.allow('carol', [onCluster('Describe')])
@@ -194,18 +198,21 @@ t.test('a caller far beyond its quota gets 429 with Retry-After, and others are 
     secured.as(user)('POST', '/api/topics/metered/records', { value: 'x'.repeat(200_000) })
   t.equal((await produce('alice')).status, 200)
   const { status, headers, body } = await produce('alice')
-  t.match([status, body], [429, { code: 'THROTTLING_QUOTA_EXCEEDED' }])
+  t.match([status, body], whole([429, { code: 'THROTTLING_QUOTA_EXCEEDED' }]))
   t.ok(Number(headers['retry-after']) > 3)
   t.equal((await produce('admin')).status, 200)
 })
 
 t.test('OpenAPI describes the security schemes, and what each route needs', async (t) => {
-  t.match((await admin('GET', '/api/openapi.json')).body, {
-    components: { securitySchemes: { password: { scheme: 'basic' }, token: { scheme: 'bearer' } } },
-    security: [{ password: [] }, { token: [] }],
-    paths: {
-      '/health/live': { get: { security: Array } },
-      '/api/topics/{topic}/records': { post: { description: "Needs Write on topic '{topic}'." } },
-    },
-  })
+  t.match(
+    (await admin('GET', '/api/openapi.json')).body,
+    whole({
+      components: { securitySchemes: { password: { scheme: 'basic' }, token: { scheme: 'bearer' } } },
+      security: [{ password: [] }, { token: [] }],
+      paths: {
+        '/health/live': { get: { security: Array } },
+        '/api/topics/{topic}/records': { post: { description: "Needs Write on topic '{topic}'." } },
+      },
+    }),
+  )
 })

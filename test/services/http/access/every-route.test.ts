@@ -6,6 +6,7 @@ import type { FastifyInstance } from 'fastify'
 import t from 'tap'
 import { onCluster, onTopic } from '../../../../src/protocol/acl.ts'
 import { guidOf } from '../../../../src/services/registry/stored-schema.ts'
+import { whole } from '../../../support/whole.ts'
 import { startHttp } from '../fixture.ts'
 import { basic, send } from '../send.ts'
 import { SecuredBrokers } from './secured.ts'
@@ -153,7 +154,8 @@ t.test('without credentials, or with wrong ones, every route responds with 401',
       const { status, headers, text } = await secured.with(credentials)(...requestOf(route, existing))
       t.notMatch(text, /hidden_|payroll|auditors/, route)
       if (withoutCredentials.includes(urlOf(route))) t.equal(status, successOf(route), route)
-      else t.match([status, headers['www-authenticate']], [401, /^Basic realm=.*, Bearer realm=/], route)
+      else
+        t.match([status, headers['www-authenticate']], whole([401, /^Basic realm=.*, Bearer realm=/]), route)
       if (isRegistry(route) && !route.startsWith('HEAD')) t.match(text, '"error_code":40101', route)
     }
   }

@@ -1,6 +1,7 @@
 /** Statistics come from reports that no handler has authorized, so the routes filter them. */
 import t from 'tap'
 import { onGroup, onTopic } from '../../../../src/protocol/acl.ts'
+import { whole } from '../../../support/whole.ts'
 import { SecuredBrokers } from './secured.ts'
 
 t.test('a caller sees only the topics and groups that it may describe', async (t) => {
@@ -32,7 +33,7 @@ t.test('a caller sees only the topics and groups that it may describe', async (t
   }
   for (const [path, visible] of Object.entries(expected)) {
     const { body, text } = await secured.as('alice')('GET', path)
-    t.hasStrict(body, visible, path)
+    t.hasStrict(body, whole(visible), path)
     t.notMatch(text, 'secret', path)
     t.match((await admin('GET', path)).text, 'secret', path)
   }

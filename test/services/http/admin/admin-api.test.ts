@@ -4,6 +4,7 @@ import { connect } from 'node:net'
 import { setTimeout } from 'node:timers/promises'
 import t from 'tap'
 import { until } from '../../../support/until.ts'
+import { whole } from '../../../support/whole.ts'
 import { startHttp } from '../fixture.ts'
 
 t.test('topics: created, described, changed, listed in pages, deleted', async (t) => {
@@ -20,16 +21,19 @@ t.test('topics: created, described, changed, listed in pages, deleted', async (t
     body: { code: 'TOPIC_ALREADY_EXISTS' },
   })
 
-  t.match(await request('GET', '/api/topics/orders'), {
-    status: 200,
-    body: {
-      name: 'orders',
-      partitions: [
-        { index: 0, leader: 1, logStart: 0, highWatermark: 0 },
-        { index: 1, leader: 1 },
-      ],
-    },
-  })
+  t.match(
+    await request('GET', '/api/topics/orders'),
+    whole({
+      status: 200,
+      body: {
+        name: 'orders',
+        partitions: [
+          { index: 0, leader: 1, logStart: 0, highWatermark: 0 },
+          { index: 1, leader: 1 },
+        ],
+      },
+    }),
+  )
   const retention = async (changed: string | null) => {
     const configs = '/api/topics/orders/configs'
     t.equal((await request('PATCH', configs, { 'retention.ms': changed })).status, 204)
@@ -61,31 +65,48 @@ t.test('records: stored and read back in each encoding, and as NDJSON', async (t
   const records = '/api/topics/orders/records'
   t.match(
     await request('POST', records, { key: '42', value: 'paid', headers: { source: 'web' }, timestamp: 5 }),
-    {
+    whole({
       status: 200,
       body: [{ partition: 0, offset: 0 }],
-    },
+    }),
   )
-  t.match(await request('POST', `${records}?encoding=json`, [{ value: { total: 3 } }, { value: null }]), {
-    body: [{ offset: 1 }, { offset: 2 }],
-  })
-  t.match(await request('POST', `${records}?encoding=base64`, { value: '/wA=' }), { body: [{ offset: 3 }] })
+  t.match(
+    await request('POST', `${records}?encoding=json`, [{ value: { total: 3 } }, { value: null }]),
+    whole({
+      body: [{ offset: 1 }, { offset: 2 }],
+    }),
+  )
+  t.match(
+    await request('POST', `${records}?encoding=base64`, { value: '/wA=' }),
+    whole({ body: [{ offset: 3 }] }),
+  )
   t.match(
     await request('POST', records, '{"value":"a"}\r\n\r\n{"value":"b"}\n', {
       'content-type': 'application/x-ndjson',
     }),
-    {
+    whole({
       body: [{ offset: 4 }, { offset: 5 }],
-    },
+    }),
   )
 
-  t.match(await request('GET', `${records}?limit=1`), {
-    body: [{ offset: 0, timestamp: 5, key: '42', value: 'paid', headers: [{ key: 'source', value: 'web' }] }],
-  })
-  t.match(await request('GET', `${records}?encoding=json&from=1&limit=2`), {
-    body: [{ value: { total: 3 } }, { value: null }],
-  })
-  t.match(await request('GET', `${records}?encoding=base64&from=3&limit=1`), { body: [{ value: '/wA=' }] })
+  t.match(
+    await request('GET', `${records}?limit=1`),
+    whole({
+      body: [
+        { offset: 0, timestamp: 5, key: '42', value: 'paid', headers: [{ key: 'source', value: 'web' }] },
+      ],
+    }),
+  )
+  t.match(
+    await request('GET', `${records}?encoding=json&from=1&limit=2`),
+    whole({
+      body: [{ value: { total: 3 } }, { value: null }],
+    }),
+  )
+  t.match(
+    await request('GET', `${records}?encoding=base64&from=3&limit=1`),
+    whole({ body: [{ value: '/wA=' }] }),
+  )
   const lines = await request('GET', `${records}?from=4`, undefined, { accept: 'application/x-ndjson' })
   t.strictSame(
     String(lines.body)
@@ -106,7 +127,7 @@ t.test('of two writers that have read the same end one is first', async (t) => {
   t.match(outcomes.find(({ status }) => status === 412)?.body, {
     detail: 'account-0 ends at offset 1, not at 0',
   })
-  t.match(await append('c', '1'), { status: 200, body: [{ offset: 1 }] })
+  t.match(await append('c', '1'), whole({ status: 200, body: [{ offset: 1 }] }))
   t.match(await append('d', '*'), { status: 400 })
   t.equal(((await request('GET', records)).body as unknown[]).length, 2)
 })
@@ -225,19 +246,28 @@ t.test('groups: lag, a reset that is only tried, a reset', async (t) => {
   for await (const { offset } of consumer) if (offset === 1) break
   await consumer.close()
 
-  t.match(await request('GET', '/api/groups'), { body: { items: [{ groupId: 'billing' }], next: null } })
+  t.match(
+    await request('GET', '/api/groups'),
+    whole({ body: { items: [{ groupId: 'billing' }], next: null } }),
+  )
   const group = await request('GET', '/api/groups/billing')
-  t.match(group.body, { state: 'Empty', partitions: [{ committed: 1, end: 3, lag: 2 }] })
+  t.match(group.body, whole({ state: 'Empty', partitions: [{ committed: 1, end: 3, lag: 2 }] }))
   const [{ lagSeconds }] = (group.body as { partitions: [{ lagSeconds: number }] }).partitions
   t.ok(lagSeconds >= 60 && lagSeconds < 120, `${lagSeconds} s`)
 
   const reset = '/api/groups/billing/reset-offsets'
-  t.match(await request('POST', reset, { to: 'beginning', dryRun: true }), { body: [{ from: 1, to: 0 }] })
-  t.match((await request('GET', '/api/groups/billing')).body, { partitions: [{ committed: 1 }] })
-  t.match(await request('POST', reset, { to: 'end' }), { body: [{ from: 1, to: 3 }] })
-  t.match((await request('GET', '/api/groups/billing')).body, {
-    partitions: [{ committed: 3, lagSeconds: 0 }],
-  })
+  t.match(
+    await request('POST', reset, { to: 'beginning', dryRun: true }),
+    whole({ body: [{ from: 1, to: 0 }] }),
+  )
+  t.match((await request('GET', '/api/groups/billing')).body, whole({ partitions: [{ committed: 1 }] }))
+  t.match(await request('POST', reset, { to: 'end' }), whole({ body: [{ from: 1, to: 3 }] }))
+  t.match(
+    (await request('GET', '/api/groups/billing')).body,
+    whole({
+      partitions: [{ committed: 3, lagSeconds: 0 }],
+    }),
+  )
   t.equal((await request('DELETE', '/api/groups/billing')).status, 204)
 })
 
@@ -265,7 +295,7 @@ t.test('a wrong request is answered with a problem that names the cause, and cha
     t.match(answer, { status, body: { status, detail } }, `${method} ${path}`)
   }
   t.equal((await request('GET', '/api/topics/x')).status, 404)
-  t.match(await request('GET', records), { body: [] })
+  t.match(await request('GET', records), whole({ body: [] }))
 })
 
 t.test('a page of another site cannot change anything', async (t) => {
@@ -277,7 +307,7 @@ t.test('a page of another site cannot change anything', async (t) => {
     status: 403,
   })
   t.match(await request('DELETE', '/api/topics/x', undefined, { origin: 'null' }), { status: 403 })
-  t.match((await request('GET', '/api/topics')).body, { items: [] })
+  t.match((await request('GET', '/api/topics')).body, whole({ items: [] }))
 })
 
 t.test('the OpenAPI document has every route', async (t) => {

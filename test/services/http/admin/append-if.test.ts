@@ -1,6 +1,7 @@
 // @slow
 import t from 'tap'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
+import { whole } from '../../../support/whole.ts'
 import { startHttp } from '../fixture.ts'
 
 t.test('through any broker, one of the writers that expect the same end is first', async (t) => {
@@ -78,7 +79,7 @@ t.test(
     const record = { value: '\0\0\0\0\x01', timestamp: 5 }
     const appended = await request('POST', '/api/topics/orders/records', record, { 'if-match': '"0"' })
     const [stored] = (await request('GET', '/api/topics/orders/records')).body as { timestamp: number }[]
-    t.match(appended, { status: 200, body: [{ offset: 0, timestamp: stored?.timestamp }] })
+    t.match(appended, whole({ status: 200, body: [{ offset: 0, timestamp: stored?.timestamp }] }))
     t.not(stored?.timestamp, 5)
     t.match(await request('POST', '/api/topics/orders/records', record, { 'if-match': '"0"' }), {
       status: 412,

@@ -4,6 +4,7 @@ import t from 'tap'
 import { readVersion } from '../../../../src/io/package-files.ts'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
 import { until } from '../../../support/until.ts'
+import { whole } from '../../../support/whole.ts'
 import { send } from '../send.ts'
 
 t.test('one broker describes the others, and claims nothing about a dead one', async (t) => {
@@ -19,7 +20,7 @@ t.test('one broker describes the others, and claims nothing about a dead one', a
   await until('all have reported', async () => !(await request('GET', '/api/brokers')).text.includes('null'))
   t.match(
     (await request('GET', '/api/brokers')).body,
-    [1, 2, 3].map((nodeId) => ({ nodeId, version, freeBytes: Number, diskBytes: Number })),
+    whole([1, 2, 3].map((nodeId) => ({ nodeId, version, freeBytes: Number, diskBytes: Number }))),
   )
   t.match((await request('GET', '/api/brokers/3/configs')).text, '"name":"node.id","value":"3"')
   await request('POST', '/api/topics', { name: 'orders', partitions: 3, replicationFactor: 3 })
@@ -46,5 +47,5 @@ t.test('one broker describes the others, and claims nothing about a dead one', a
 
   const empty = () => request('DELETE', '/api/topics/orders/records')
   await until('the topic is emptied after its failover', async () => (await empty()).status === 200)
-  t.match((await empty()).body, { partitions: [{ logStart: 1 }, { logStart: 1 }, { logStart: 1 }] })
+  t.match((await empty()).body, whole({ partitions: [{ logStart: 1 }, { logStart: 1 }, { logStart: 1 }] }))
 })

@@ -1,4 +1,5 @@
 import t from 'tap'
+import { whole } from '../../../support/whole.ts'
 import { type HttpFixture, startHttp } from '../fixture.ts'
 
 const records = '/api/topics/orders/records'
@@ -13,7 +14,10 @@ async function produceAndDelete({ request }: HttpFixture): Promise<void> {
 t.test('records for a deleted topic create it again, as they create any unknown topic', async (t) => {
   const http = await startHttp(t)
   await produceAndDelete(http)
-  t.match(await http.request('POST', records, { value: 'new' }), { status: 200, body: [{ offset: 0 }] })
+  t.match(
+    await http.request('POST', records, { value: 'new' }),
+    whole({ status: 200, body: [{ offset: 0 }] }),
+  )
 })
 
 t.test('records for a deleted topic get 404 without automatic creation', async (t) => {
@@ -30,10 +34,13 @@ t.test('records go to the partitions that a re-created topic has now', async (t)
   await produceAndDelete(http)
   await http.request('POST', '/api/topics', { name: 'orders', partitions: 1 })
   const keyed = [...'abcd'].map((key) => ({ key, value: 'new' }))
-  t.match(await http.request('POST', records, keyed), {
-    status: 200,
-    body: keyed.map((_, offset) => ({ partition: 0, offset })),
-  })
+  t.match(
+    await http.request('POST', records, keyed),
+    whole({
+      status: 200,
+      body: keyed.map((_, offset) => ({ partition: 0, offset })),
+    }),
+  )
   t.match(await http.request('POST', records, { value: 'new', partition: 3 }), { status: 404 })
 })
 

@@ -1,6 +1,7 @@
 /** Emptying a topic and adding partitions. */
 import t from 'tap'
 import { until } from '../../../support/until.ts'
+import { whole } from '../../../support/whole.ts'
 import { send as produce, run, values } from '../../../tools/backup/site.ts'
 import { newStore, retentionOf, tiered, withStore } from '../../../tools/tiered-site.ts'
 import { startHttp } from '../fixture.ts'
@@ -30,7 +31,10 @@ t.test('all partitions are emptied, and offsets continue', async (t) => {
     })
     t.equal(await logStartOf(name), 2)
     t.match(await client.producer().send({ topic: name, partition: 0, key: 'k', value: 'v' }), { offset: 2 })
-    t.match((await request('GET', `/api/topics?search=${name}`)).body, { items: [{ cleanupPolicy: policy }] })
+    t.match(
+      (await request('GET', `/api/topics?search=${name}`)).body,
+      whole({ items: [{ cleanupPolicy: policy }] }),
+    )
   }
   t.equal((await empty('absent')).status, 404)
 })
@@ -57,13 +61,16 @@ t.test('an open transaction keeps all its records', async (t) => {
   await create('accounts')
   await client.producer({ transactionalId: 'transfers' }).transaction(async (transaction) => {
     await transaction.send({ topic: 'accounts', partition: 0, value: 'debit' })
-    t.match((await empty('accounts')).body, {
-      partitions: [
-        { logStart: 2, kept: 1 },
-        { logStart: 1, kept: 0 },
-        { logStart: 0, kept: 0 },
-      ],
-    })
+    t.match(
+      (await empty('accounts')).body,
+      whole({
+        partitions: [
+          { logStart: 2, kept: 1 },
+          { logStart: 1, kept: 0 },
+          { logStart: 0, kept: 0 },
+        ],
+      }),
+    )
   })
   t.match(JSON.stringify((await request('GET', '/api/topics/accounts/records')).body), 'debit')
 })
@@ -87,7 +94,7 @@ t.test('a tiered topic loses its remote records too', async (t) => {
   await produce(site, 'orders', values('a', 11))
   await until('records are only remote', hasRemote)
   const { body } = await send(site.cluster.brokers[0]?.http ?? '', 'DELETE', '/api/topics/orders/records')
-  t.match(body, { partitions: [{ logStart: 11 }] })
+  t.match(body, whole({ partitions: [{ logStart: 11 }] }))
   await until('they are deleted', async () => !(await hasRemote()))
 })
 

@@ -15,6 +15,7 @@ import { describeFullBrokers } from '../../../../src/operations/space/full-broke
 import { spaceNeedsOf } from '../../../../src/operations/space/needs.ts'
 import { onCluster, onTopic } from '../../../../src/protocol/acl.ts'
 import { until } from '../../../support/until.ts'
+import { whole } from '../../../support/whole.ts'
 import { SecuredBrokers } from '../access/secured.ts'
 
 t.test('a user sees only the topics and configs that they may describe', async (t) => {
@@ -34,15 +35,18 @@ t.test('a user sees only the topics and configs that they may describe', async (
   const ask = () => secured.as('alice')('GET', '/api/cluster/full-brokers')
   await until('the broker is full', async () => (await ask()).text !== '[]')
   const { body, text } = await ask()
-  t.match(body, [
-    {
-      nodeId: 1,
-      topics: [
-        { name: 'named', command: null, explanation: /DescribeConfigs/ },
-        { name: 'open', command: null, explanation: /too small to help/ },
-      ],
-    },
-  ])
+  t.match(
+    body,
+    whole([
+      {
+        nodeId: 1,
+        topics: [
+          { name: 'named', command: null, explanation: /DescribeConfigs/ },
+          { name: 'open', command: null, explanation: /too small to help/ },
+        ],
+      },
+    ]),
+  )
   t.notMatch(text, 'secret')
   t.equal((await secured.as('bob')('GET', '/api/cluster/full-brokers')).status, 403)
 })

@@ -3,6 +3,7 @@
 import t, { type Test } from 'tap'
 import type { ResponseFrom } from '../../../../src/services/http/operations/all.ts'
 import { until } from '../../../support/until.ts'
+import { whole } from '../../../support/whole.ts'
 import { startHttp } from '../fixture.ts'
 
 const { request, client } = await startHttp(t, { 'offsets.topic.num.partitions': '2' })
@@ -35,7 +36,7 @@ async function resetAndDeleteAfter(t: Test, group: string, leave: () => Promise<
   await reset(group, { to: 'end' })
   t.hasStrict(
     (await describe(group)).partitions,
-    [0, 1].map(() => ({ committed: 3, lag: 0, lagSeconds: 0 })),
+    whole([0, 1].map(() => ({ committed: 3, lag: 0, lagSeconds: 0 }))),
   )
   t.equal((await remove()).status, 204)
   t.match(await describe(group), { status: 404 })
@@ -101,18 +102,27 @@ t.test(
     const { groupEpoch, members } = group
     const assignment = [0, 1].map((partition) => ({ topic: 'orders', partition }))
     t.ok((groupEpoch ?? 0) > 0)
-    t.hasStrict(group, {
-      type: 'consumer',
-      assignmentEpoch: groupEpoch,
-      members: [{ memberEpoch: groupEpoch, assignment, targetAssignment: assignment }],
-      partitions: assignment.map(() => ({ committed: 1, lag: 2, memberId: members[0]?.memberId })),
-    })
+    t.hasStrict(
+      group,
+      whole({
+        type: 'consumer',
+        assignmentEpoch: groupEpoch,
+        members: [{ memberEpoch: groupEpoch, assignment, targetAssignment: assignment }],
+        partitions: assignment.map(() => ({ committed: 1, lag: 2, memberId: members[0]?.memberId })),
+      }),
+    )
     t.hasStrict(await describe('billing'), { type: 'classic', groupEpoch: null })
-    t.hasStrict((await request('GET', '/api/groups?search=modern')).body, { items: [{ type: 'consumer' }] })
-    t.hasStrict((await request('GET', '/api/stats/groups?type=consumer')).body, {
-      total: 1,
-      items: [{ groupId: 'modern', state: 'Stable', members: 1, lag: 4 }],
-    })
+    t.hasStrict(
+      (await request('GET', '/api/groups?search=modern')).body,
+      whole({ items: [{ type: 'consumer' }] }),
+    )
+    t.hasStrict(
+      (await request('GET', '/api/stats/groups?type=consumer')).body,
+      whole({
+        total: 1,
+        items: [{ groupId: 'modern', state: 'Stable', members: 1, lag: 4 }],
+      }),
+    )
     t.strictSame(await samples(/"modern"|type="consumer"/), [
       'lograft_group_lag_records{group="modern",topic="orders"} 4',
       'lograft_groups{type="consumer",state="Stable"} 1',
@@ -127,10 +137,7 @@ t.test(
   "a share group's lag leaves out what is acknowledged, and the group is reset and deleted",
   async (t) => {
     const created = await reset('queue', { to: 'beginning', topics: ['orders'], type: 'share' })
-    t.hasStrict(
-      created.body,
-      [0, 1].map((partition) => ({ partition, from: -1, to: 0 })),
-    )
+    t.hasStrict(created.body, whole([0, 1].map((partition) => ({ partition, from: -1, to: 0 }))))
     const worker = client.shareConsumer({
       groupId: 'queue',
       discardFailed: true,
@@ -153,23 +160,32 @@ t.test(
     )
     const group = await describe('queue')
     const assignment = [0, 1].map((partition) => ({ topic: 'orders', partition }))
-    t.hasStrict(group, {
-      type: 'share',
-      state: 'Stable',
-      members: [{ memberEpoch: group.groupEpoch, assignment }],
-      partitions: [{ committed: 1, end: 3, memberId: null }, { committed: 3 }],
-    })
+    t.hasStrict(
+      group,
+      whole({
+        type: 'share',
+        state: 'Stable',
+        members: [{ memberEpoch: group.groupEpoch, assignment }],
+        partitions: [{ committed: 1, end: 3, memberId: null }, { committed: 3 }],
+      }),
+    )
     t.ok((group.partitions[0]?.lagSeconds ?? 0) > 0)
-    t.hasStrict((await request('GET', '/api/stats/groups?type=share')).body, {
-      total: 1,
-      items: [{ members: 1, lag: 1 }],
-    })
-    t.hasStrict((await request('GET', '/api/topics/orders/consumers')).body, {
-      items: [{}, { groupId: 'queue', type: 'share', lag: 1 }],
-    })
+    t.hasStrict(
+      (await request('GET', '/api/stats/groups?type=share')).body,
+      whole({
+        total: 1,
+        items: [{ members: 1, lag: 1 }],
+      }),
+    )
+    t.hasStrict(
+      (await request('GET', '/api/topics/orders/consumers')).body,
+      whole({
+        items: [{}, { groupId: 'queue', type: 'share', lag: 1 }],
+      }),
+    )
     t.hasStrict(
       (await request('GET', '/api/topics/orders/timeline?partition=0&set=retention.bytes=0')).body,
-      {
+      whole({
         partitions: [
           {
             groups: [
@@ -178,7 +194,7 @@ t.test(
             ],
           },
         ],
-      },
+      }),
     )
     t.strictSame(
       await samples(
@@ -208,12 +224,15 @@ t.test('a group has a row for each partition of its topics, with the log start o
   await client.producer().send({ topic: 'grown', value: 'unread' })
   await client.admin().deleteRecords([{ topic: 'grown', partition: 0, before: 1 }])
   await client.admin().createPartitions('grown', 2)
-  t.match((await request('GET', '/api/groups/growers')).body, {
-    partitions: [
-      { partition: 0, committed: 0, start: 1, end: 1, lag: 1 },
-      { partition: 1, committed: -1, start: 0, end: 0, lag: -1 },
-    ],
-  })
+  t.match(
+    (await request('GET', '/api/groups/growers')).body,
+    whole({
+      partitions: [
+        { partition: 0, committed: 0, start: 1, end: 1, lag: 1 },
+        { partition: 1, committed: -1, start: 0, end: 0, lag: -1 },
+      ],
+    }),
+  )
 })
 
 t.test('the metric counts the records of an added partition', async (t) => {

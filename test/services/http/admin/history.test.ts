@@ -17,6 +17,7 @@ import { VirtualClock } from '../../../../src/testkit/world/virtual-clock.ts'
 import { Machine } from '../../../support/machine.ts'
 import type { SettingValues } from '../../../support/settings.ts'
 import { SimulatedCluster } from '../../../support/simulated-cluster.ts'
+import { whole } from '../../../support/whole.ts'
 import { send } from '../send.ts'
 
 await loadLazyModules()
@@ -80,7 +81,7 @@ t.test('a broker that is no controller shows the history that the controllers ke
     await serve()
     t.match(
       (await historyOf()).slice(0, 3),
-      [{}, {}, { lag: 1, produceP50Ms: null }],
+      whole([{}, {}, { lag: 1, produceP50Ms: null }]),
       'across its own restart',
     )
     t.strictSame(await lagsOf(cluster, 'g', 'n4'), [1])
@@ -222,32 +223,38 @@ t.test('the jobs and failures of a queue come from all leaders, and outlast its 
       })
       running.catch(() => {})
       await cluster.pass(15_000)
-      t.match(await deliveries(), {
-        acquired: 3,
-        awaitingRetry: 0,
-        inFlight: Array(3).fill({
-          topic: 'jobs',
-          firstOffset: 1,
-          lastOffset: 1,
-          deliveryCount: 1,
-          memberId: String,
+      t.match(
+        await deliveries(),
+        whole({
+          acquired: 3,
+          awaitingRetry: 0,
+          inFlight: Array(3).fill({
+            topic: 'jobs',
+            firstOffset: 1,
+            lastOffset: 1,
+            deliveryCount: 1,
+            memberId: String,
+          }),
+          failures: Array(3).fill({ topic: 'jobs', lastOffset: 0, cause: 'reject', isDiscarded: true }),
         }),
-        failures: Array(3).fill({ topic: 'jobs', lastOffset: 0, cause: 'reject', isDiscarded: true }),
-      })
+      )
     })
     await statsOf(cluster)
     // The leases of a worker outlast its connections by five seconds.
     await cluster.pass(7000)
-    t.match(await deliveries(), {
-      acquired: 0,
-      awaitingRetry: 3,
-      inFlight: Array(3).fill({ memberId: null }),
-      failures: { length: 6 },
-    })
+    t.match(
+      await deliveries(),
+      whole({
+        acquired: 0,
+        awaitingRetry: 3,
+        inFlight: Array(3).fill({ memberId: null }),
+        failures: { length: 6 },
+      }),
+    )
     t.strictSame(await lagsOf(cluster, 'workers'), [3])
     cluster.machine(3).kill()
     await cluster.pass(3000)
-    t.match(await deliveries(), { awaitingRetry: 3, failures: { length: 4 }, unreportedBrokers: [3] })
+    t.match(await deliveries(), whole({ awaitingRetry: 3, failures: { length: 4 }, unreportedBrokers: [3] }))
     t.match(await get(cluster, '/api/groups/unknown/deliveries'), { status: 404 })
   }),
 )
@@ -269,7 +276,7 @@ t.test('every total lag counts the records of a partition without an offset', (t
     t.strictSame(inList, [6, 6])
     t.match(await statsOf(cluster), { lag: 12 })
     for (const path of ['/api/stats/groups', '/api/topics/jobs/consumers'])
-      t.match(await get(cluster, path), { items: [{ lag: 6 }, { lag: 6 }] }, path)
+      t.match(await get(cluster, path), whole({ items: [{ lag: 6 }, { lag: 6 }] }), path)
     await cluster.pass(15_000)
     for (const group of ['classic', 'share']) t.strictSame(await lagsOf(cluster, group), [6], group)
   }),

@@ -3,6 +3,7 @@ import t from 'tap'
 import { onGroup, onTopic } from '../../../../src/protocol/acl.ts'
 import { replayGroupOf } from '../../../../src/protocol/replay-marks.ts'
 import { jobMetrics, jobSeries } from '../../../../src/services/http/metrics/job-metrics.ts'
+import { whole } from '../../../support/whole.ts'
 import { SecuredBrokers } from '../access/secured.ts'
 
 const none = { ready: 0, delayed: 0, active: 0, failed: 0, incomplete: [] }
@@ -53,21 +54,27 @@ t.test('HTTP and the metrics count jobs, in the topics that the user may describ
   })
   t.equal((await get('mallory')).status, 403)
   const next = '/api/groups/mailers/next-jobs'
-  t.match((await get('admin', next)).body, {
-    ready: [{ topic: 'secret', partition: 0, offset: 0, dueMs: null, attempts: 0 }],
-    delayed: { length: 100, 0: { topic: 'mails', offset: 0, dueMs: Number } },
-    isComplete: true,
-  })
+  t.match(
+    (await get('admin', next)).body,
+    whole({
+      ready: [{ topic: 'secret', partition: 0, offset: 0, dueMs: null, attempts: 0 }],
+      delayed: { length: 100, 0: { topic: 'mails', offset: 0, dueMs: Number } },
+      isComplete: true,
+    }),
+  )
   t.notMatch((await get('alice', next)).text, 'secret')
   t.equal((await get('mallory', next)).status, 403)
   t.equal((await get('admin', '/api/groups/nobody/next-jobs')).status, 404)
   t.equal((await get('admin', '/api/groups/nobody/jobs')).status, 404)
-  t.hasStrict((await get('admin', '/api/groups/mailers')).body, {
-    partitions: [
-      { committed: 0, lag: 200 },
-      { topic: 'secret', lag: 1 },
-    ],
-  })
+  t.hasStrict(
+    (await get('admin', '/api/groups/mailers')).body,
+    whole({
+      partitions: [
+        { committed: 0, lag: 200 },
+        { topic: 'secret', lag: 1 },
+      ],
+    }),
+  )
 
   const { text } = await get('admin', '/metrics')
   t.match(text, 'lograft_share_jobs{group="mailers",topic="mails",state="ready"} 0\n')

@@ -2,6 +2,7 @@
 // @release
 import t from 'tap'
 import type { ResponseFrom } from '../../../../src/services/http/operations/all.ts'
+import { whole } from '../../../support/whole.ts'
 import { startHttp } from '../fixture.ts'
 
 t.test('each of 2,000 topics is found by search, by sorting and by paging', async (t) => {
@@ -15,7 +16,7 @@ t.test('each of 2,000 topics is found by search, by sorting and by paging', asyn
     'stats/topics?search=2999',
     'stats/topics?sort=bytes&order=desc&limit=1',
   ])
-    t.match((await request('GET', `/api/${path}`)).body, last, path)
+    t.match((await request('GET', `/api/${path}`)).body, whole(last), path)
   const paged: string[] = []
   for (const offset of [0, 700, 1400]) {
     const { body } = await request(

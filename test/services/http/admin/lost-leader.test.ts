@@ -5,6 +5,7 @@ import { setTimeout } from 'node:timers/promises'
 import t from 'tap'
 import { Client } from '../../../../client/client.ts'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
+import { whole } from '../../../support/whole.ts'
 
 t.test('a partition without a leader is named soon, and the others can be read', async (t) => {
   const cluster = await startCluster({ nodes: 3, http: true })
@@ -30,7 +31,7 @@ t.test('a partition without a leader is named soon, and the others can be read',
   const all = await read('')
   t.equal(all.status, 503)
   t.match(await all.json(), problem)
-  t.match(await (await read(`?partition=${(lost + 1) % 3}`)).json(), [{ value: `${(lost + 1) % 3}` }])
+  t.match(await (await read(`?partition=${(lost + 1) % 3}`)).json(), whole([{ value: `${(lost + 1) % 3}` }]))
 
   const tail = await read('', 'text/event-stream')
   t.equal(tail.status, 200, 'an EventSource connects again')

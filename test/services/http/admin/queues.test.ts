@@ -2,6 +2,7 @@
 /** Tests the routes under /api/queues. */
 import t from 'tap'
 import { onTopic } from '../../../../src/protocol/acl.ts'
+import { whole } from '../../../support/whole.ts'
 import { SecuredBrokers } from '../access/secured.ts'
 
 t.test('a queue is created, shown and deleted as a whole', async (t) => {
@@ -10,7 +11,7 @@ t.test('a queue is created, shown and deleted as a whole', async (t) => {
   t.match(await admin('POST', '/api/queues', { name: 'mails', backoffMs: '1m' }), { status: 201 })
   t.match(await admin('POST', '/api/queues', { name: 'mails', attempts: 3 }), { status: 200 })
   t.match(await admin('POST', '/api/queues', { name: 'mails', priority: 1 }), { status: 400 })
-  t.hasStrict((await admin('GET', '/api/queues')).body, { items: [{ name: 'mails', hasGroup: true }] })
+  t.hasStrict((await admin('GET', '/api/queues')).body, whole({ items: [{ name: 'mails', hasGroup: true }] }))
   t.hasStrict((await admin('GET', '/api/queues/mails')).body, {
     attempts: 3,
     backoffMs: 60_000,

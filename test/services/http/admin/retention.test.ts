@@ -1,5 +1,6 @@
 /** What retention does with each segment, as the HTTP API shows it. */
 import t from 'tap'
+import { whole } from '../../../support/whole.ts'
 import { startHttp } from '../fixture.ts'
 
 const value = 'x'.repeat(1024)
@@ -16,9 +17,10 @@ t.test('each segment of a topic, with its settings and with others', async (t) =
   })
   const found = await ask()
   t.equal(found.status, 200)
-  t.match(found.body, [
-    { partition: 0, logStart: 0, highWatermark: 3, segments: [segment(0), segment(1), segment(2)] },
-  ])
+  t.match(
+    found.body,
+    whole([{ partition: 0, logStart: 0, highWatermark: 3, segments: [segment(0), segment(1), segment(2)] }]),
+  )
   const rules = async (query: string) =>
     ((await ask(query)).body as { segments: { rule: string | null }[] }[])[0]?.segments.map(
       ({ rule }) => rule,
@@ -30,5 +32,5 @@ t.test('each segment of a topic, with its settings and with others', async (t) =
   t.match(await ask('?sett=retention.ms=1'), { status: 400 })
   t.match(await request('GET', '/api/topics/nothing/retention'), { status: 404 })
   const configs = await client.admin().describeConfigs({ type: 'topic', name: 'orders' }, ['retention.bytes'])
-  t.match(configs, [{ value: '-1' }], 'nothing was changed')
+  t.match(configs, whole([{ value: '-1' }]), 'nothing was changed')
 })

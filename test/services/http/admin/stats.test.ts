@@ -6,6 +6,7 @@ import { Client } from '../../../../client/client.ts'
 import type { ResponseFrom } from '../../../../src/services/http/operations/all.ts'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
 import { until } from '../../../support/until.ts'
+import { whole } from '../../../support/whole.ts'
 import { send } from '../send.ts'
 
 const cluster = await startCluster({
@@ -79,12 +80,15 @@ t.test('topics have a size, a record count and a rate, and are sorted, filtered 
   t.ok((orders?.recordsInPerSecond ?? 0) > 0)
   t.strictSame(await names('internal=false&sort=records&order=desc'), ['orders', 'Single', 'empty'])
   t.strictSame(await names('search=sING'), ['Single'])
-  t.match(await topicStats('internal=false&sort=bytes&offset=1&limit=1'), {
-    total: 3,
-    items: [{ name: 'Single' }],
-  })
+  t.match(
+    await topicStats('internal=false&sort=bytes&offset=1&limit=1'),
+    whole({
+      total: 3,
+      items: [{ name: 'Single' }],
+    }),
+  )
   t.match(await topicStats('sort=size'), { status: 400, detail: /sort must be one of name, partitions/ })
-  t.match(await get('/api/topics?search=ORD&limit=1'), { items: [{ name: 'orders' }], next: null })
+  t.match(await get('/api/topics?search=ORD&limit=1'), whole({ items: [{ name: 'orders' }], next: null }))
 })
 
 t.test("groups are listed with their lag, and as a topic's consumers", async (t) => {
@@ -132,7 +136,7 @@ t.test('a lost broker holds up no request, changes no counter, and what is unkno
     ({ highWatermark }) => highWatermark,
   )
   t.strictSame(ends, [2, 2, 2].with(lost, -1))
-  t.match([quorums, timeline], [{ length: 2 }, { unavailablePartitions: [lost] }])
+  t.match([quorums, timeline], whole([{ length: 2 }, { unavailablePartitions: [lost] }]))
 
   await cluster.brokers[2]?.kill()
   await until('the others lead', async () => {
@@ -142,17 +146,24 @@ t.test('a lost broker holds up no request, changes no counter, and what is unkno
   t.strictSame(await scraped('lograft_records_committed_total', 'topic="orders"', 2), counted.slice(0, 2))
   t.equal(total(await scraped('lograft_group_lag_records', 'group="audit"', 2)), 33 + 4)
   t.equal(total(await scraped('lograft_group_lag_unknown_partitions', 'group="audit"', 2)), 1)
-  t.hasStrict(await clusterStats(), {
-    unreportedBrokers: [3],
-    brokers: [{}, {}, { isReachable: false, bytes: null }],
-  })
-  t.hasStrict((await topicStats('name=Single')).items, [
-    { leaderlessPartitions: 1, bytes: null, records: null },
-  ])
-  t.hasStrict(await get('/api/stats/groups?sort=lag&order=desc'), {
-    items: [
-      { groupId: 'billing', lag: 21 },
-      { groupId: 'audit', lag: null },
-    ],
-  })
+  t.hasStrict(
+    await clusterStats(),
+    whole({
+      unreportedBrokers: [3],
+      brokers: [{}, {}, { isReachable: false, bytes: null }],
+    }),
+  )
+  t.hasStrict(
+    (await topicStats('name=Single')).items,
+    whole([{ leaderlessPartitions: 1, bytes: null, records: null }]),
+  )
+  t.hasStrict(
+    await get('/api/stats/groups?sort=lag&order=desc'),
+    whole({
+      items: [
+        { groupId: 'billing', lag: 21 },
+        { groupId: 'audit', lag: null },
+      ],
+    }),
+  )
 })

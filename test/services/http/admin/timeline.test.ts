@@ -4,6 +4,7 @@ import { Client } from '../../../../client/client.ts'
 import type { ResponseFrom } from '../../../../src/services/http/operations/all.ts'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
 import { until } from '../../../support/until.ts'
+import { whole } from '../../../support/whole.ts'
 import { send } from '../send.ts'
 
 const cluster = await startCluster({
@@ -56,18 +57,24 @@ t.test('limits of size and time', async (t) => {
   const before = await timeline('orders')
   t.strictSame(before.deletion, { logStart: 0, records: 0, segments: 0, bytes: 0 })
   t.hasStrict(before.segments[2], { baseOffset: 2, endOffset: 3, maxTimestamp: 1002 })
-  t.hasStrict(await previewAndApply('orders', { 'retention.bytes': '2500' }), {
-    deletion: { logStart: 3, records: 3, segments: 3 },
-    groups: [{ groupId: 'billing', type: 'classic', offset: 1, unreadDeleted: 2 }],
-  })
+  t.hasStrict(
+    await previewAndApply('orders', { 'retention.bytes': '2500' }),
+    whole({
+      deletion: { logStart: 3, records: 3, segments: 3 },
+      groups: [{ groupId: 'billing', type: 'classic', offset: 1, unreadDeleted: 2 }],
+    }),
+  )
   await cluster.clock.advance('1h')
   t.hasStrict((await timeline('orders', { 'retention.ms': '1000', 'cleanup.policy': 'compact' })).deletion, {
     records: 0,
   })
-  t.hasStrict(await previewAndApply('orders', { 'retention.ms': '1000' }), {
-    deletion: { logStart: 6, records: 3, segments: 3 },
-    groups: [{ unreadDeleted: 3 }],
-  })
+  t.hasStrict(
+    await previewAndApply('orders', { 'retention.ms': '1000' }),
+    whole({
+      deletion: { logStart: 6, records: 3, segments: 3 },
+      groups: [{ unreadDeleted: 3 }],
+    }),
+  )
 })
 
 t.test('snapshots and pinned groups', async (t) => {
@@ -75,10 +82,7 @@ t.test('snapshots and pinned groups', async (t) => {
   for (const offset of [1, 3, 5])
     await client.snapshots.save({ topic: 'events', partition: 1, offset, content: Buffer.from('state') })
   await client.admin().resetOffsets('slow', { topics: ['events'], to: 2 })
-  t.hasStrict(
-    (await timeline('events')).snapshots,
-    [1, 3, 5].map((offset) => ({ offset, bytes: 5 })),
-  )
+  t.hasStrict((await timeline('events')).snapshots, whole([1, 3, 5].map((offset) => ({ offset, bytes: 5 }))))
   const keepOne = (pins: string) => ({ 'lograft.snapshot.keep': '1', 'lograft.snapshot.pin.groups': pins })
   t.equal((await timeline('events', keepOne('unknown'))).deletion.records, 0)
   t.hasStrict((await previewAndApply('events', keepOne('slow'))).deletion, { logStart: 2, segments: 1 })
@@ -94,7 +98,7 @@ t.test('a preview tells what goes soon, and those records then go on time', asyn
   await client.admin().resetOffsets('audit', { partitions: [{ topic: 'clicks', partition: 1 }], to: 2 })
   // The records are 130, 80, 50 and 0 minutes old.
   const { deletionSoon, ...preview } = await previewAndApply('clicks', { 'retention.ms': '100min' })
-  t.hasStrict(preview, { deletion: { logStart: 1 }, groups: [{ unreadDeleted: 0, unreadSoon: 1 }] })
+  t.hasStrict(preview, whole({ deletion: { logStart: 1 }, groups: [{ unreadDeleted: 0, unreadSoon: 1 }] }))
   t.hasStrict(deletionSoon, { logStart: 3, records: 2, segments: 2 })
   await cluster.clock.advance(deletionSoon.inMs - 60_000)
   await until('the first is deleted', async () => (await timeline('clicks')).logStart === 2)

@@ -1,4 +1,5 @@
 import t from 'tap'
+import { whole } from '../../../support/whole.ts'
 import { startHttp } from '../fixture.ts'
 import { getPage, records } from './fixture.ts'
 
@@ -68,6 +69,6 @@ t.test('a filter fails at a record that it cannot read, unless another term rule
   const read = (filter: string) => getPage(http.url, `filter=${encodeURIComponent(filter)}`)
   await t.rejects(read('value.cents > 5'), /"status":400.*value at offset 0 of partition 0: schema 9 is not/)
   await t.rejects(read('value.cents != 5 key = binary'), /value at offset 1 of partition 0: it is binary/)
-  t.match(await read('value.cents > 5 key = other'), { records: [] })
-  t.match(await read('value != null'), { records: [{ offset: 0 }, { offset: 1 }] })
+  t.match(await read('value.cents > 5 key = other'), whole({ records: [] }))
+  t.match(await read('value != null'), whole({ records: [{ offset: 0 }, { offset: 1 }] }))
 })

@@ -3,6 +3,7 @@ import t, { type Test } from 'tap'
 import { KafkaError } from '../../../../client/client.ts'
 import { resultsOf } from '../../../../src/services/http/records/produce-results.ts'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
+import { whole } from '../../../support/whole.ts'
 import { startHttp } from '../fixture.ts'
 import { records, valuesOf } from './fixture.ts'
 
@@ -119,9 +120,12 @@ t.test(
 t.test("the size limit is the topic's, and applies to each record", async (t) => {
   const { request } = await start(t, { 'max.message.bytes': '3000000' })
   const large = { value: 'x'.repeat(2_500_000) }
-  t.match(await request('POST', records, [large, { value: 'a' }, large]), {
-    body: [{ offset: 0 }, { offset: 1 }, { offset: 2 }],
-  })
+  t.match(
+    await request('POST', records, [large, { value: 'a' }, large]),
+    whole({
+      body: [{ offset: 0 }, { offset: 1 }, { offset: 2 }],
+    }),
+  )
 })
 
 t.test(
@@ -157,12 +161,12 @@ t.test('a failure after some batches gives the outcome of every record', async (
     await Promise.resolve()
       .then(() => resultsOf(encoded, outcomes))
       .catch((problem: unknown) => problem),
-    {
+    whole({
       status: 504,
       extensions: {
         results: [{ state: 'not stored' }, { state: 'unknown' }, { state: 'stored', offset: 9 }],
       },
-    },
+    }),
   )
 })
 

@@ -1,5 +1,6 @@
 // @slow
 import t, { type Test } from 'tap'
+import { whole } from '../../../support/whole.ts'
 import { startHttp } from '../fixture.ts'
 import { getPage, records, startTail, valuesOf } from './fixture.ts'
 
@@ -55,7 +56,7 @@ t.test('a read leaves out aborted transactions, and a page says where an open on
   t.strictSame(await read(''), ['0'])
   t.strictSame(await read('order=newest'), ['0'])
   const page = async (query = '') => (await request('GET', `${records}/page?${query}`)).body
-  t.match(await page(), { more: false, heldBack: [{ partition: 0, from: 3, to: 4 }] })
+  t.match(await page(), whole({ more: false, heldBack: [{ partition: 0, from: 3, to: 4 }] }))
   t.notOk('heldBack' in Object(await page('isolation=read_uncommitted')))
   await open.abort()
 })
@@ -66,12 +67,15 @@ t.test('offsets that retention has removed are reported by every route', async (
   await client.admin().deleteRecords([{ topic: 'orders', partition: 0, before: 6 }])
   const gap = { partition: 0, from: 2, to: 6 }
   const left = [6, 7, 8, 9].map((offset) => ({ offset }))
-  t.match(await getPage(url, `cursor=${next}`), { gaps: [gap], records: left })
+  t.match(await getPage(url, `cursor=${next}`), whole({ gaps: [gap], records: left }))
   t.match(await request('GET', `${records}?from=2`), { status: 410, body: { detail: /starts at 6/ } })
-  t.match(await request('GET', records), { body: left })
+  t.match(await request('GET', records), whole({ body: left }))
   t.strictSame(valuesOf((await getPage(url, 'order=newest')).records), ['9', '8', '7', '6'])
   const tail = await startTail(url, '', next)
-  t.match([await tail.next(), await tail.next()], [{ type: 'gap', data: gap }, { data: { offset: 6 } }])
+  t.match(
+    [await tail.next(), await tail.next()],
+    whole([{ type: 'gap', data: gap }, { data: { offset: 6 } }]),
+  )
   await tail.close()
   const one = (offset: number) => request('GET', `/api/topics/orders/partitions/0/records/${offset}`)
   t.match(await one(7), { body: { value: '7' } })
@@ -109,7 +113,7 @@ t.test('a cursor is not applied to a re-created topic', async (t) => {
   await request('POST', records, [{ value: 'a' }, { value: 'b' }])
   t.match(await request('GET', `${records}/page?cursor=${tail.id}`), { status: 410 })
   const resumed = await startTail(url, 'from=end', tail.id)
-  t.match([await resumed.next(), await resumed.next()], [{ type: 'reset' }, { data: { value: 'a' } }])
+  t.match([await resumed.next(), await resumed.next()], whole([{ type: 'reset' }, { data: { value: 'a' } }]))
   await resumed.close()
 })
 
@@ -182,14 +186,17 @@ t.test('details say how each part was decoded, and numbers keep their digits', a
   ] as const
   await client.producer().send({ topic: 'orders', key: Buffer.from([255, 0]), value, headers })
   t.match(await (await fetch(`${url}${records}?encoding=auto`)).text(), `"key":"/wA=","value":${value}`)
-  t.match((await getPage(url, 'encoding=json&maxValueBytes=5')).records[0], {
-    value: '{"a":',
-    headers: [{ value: 'éé' }, { value: null }],
-    details: {
-      key: { encoding: 'text', bytes: 2, error: /not UTF-8/ },
-      value: { encoding: 'json', bytes: value.length, truncated: true },
-    },
-  })
+  t.match(
+    (await getPage(url, 'encoding=json&maxValueBytes=5')).records[0],
+    whole({
+      value: '{"a":',
+      headers: [{ value: 'éé' }, { value: null }],
+      details: {
+        key: { encoding: 'text', bytes: 2, error: /not UTF-8/ },
+        value: { encoding: 'json', bytes: value.length, truncated: true },
+      },
+    }),
+  )
 })
 
 t.test('bytes that are not UTF-8 are returned only as base64, and load again', async (t) => {

@@ -1,6 +1,7 @@
 // @slow
 import t from 'tap'
 import { binaryContent, contentsOf, failureHeaders, sendAborted } from '../../../support/dead-letters.ts'
+import { whole } from '../../../support/whole.ts'
 import { startHttp } from '../fixture.ts'
 
 t.test('a record is sent again with its bytes, even one that fits only compressed', async (t) => {
@@ -16,9 +17,12 @@ t.test('a record is sent again with its bytes, even one that fits only compresse
     status: 409,
     body: { detail: 'created again' },
   })
-  t.match(await http.request('POST', path, { timestamp: 5 }), {
-    body: [{ partition: 2, offset: 1, timestamp: /\d{13}/ }],
-  })
+  t.match(
+    await http.request('POST', path, { timestamp: 5 }),
+    whole({
+      body: [{ partition: 2, offset: 1, timestamp: /\d{13}/ }],
+    }),
+  )
   t.strictSame(await contentsOf(client, 'orders'), [original, original])
 })
 
@@ -58,7 +62,11 @@ t.test('a dead letter goes only to an origin that the caller has named', async (
   t.match(await replay(1, 'orders'), { status: 409, body: { detail: 'without its value' } })
   t.match(await replay(2, 'absent'), { status: 404 })
   t.match(await replay(3, 'orders'), { status: 409, body: { detail: 'no dead-letter headers' } })
-  t.match(await replay(4, 'other'), { body: [{ partition: 0, offset: 0 }] }, 'its partition does not exist')
+  t.match(
+    await replay(4, 'other'),
+    whole({ body: [{ partition: 0, offset: 0 }] }),
+    'its partition does not exist',
+  )
   t.match(await replay(5, 'orders'), { status: 404 }, 'aborted')
   await replay(0, 'orders')
   t.match(await replay(0, 'orders'), { status: 409, body: { title: 'Already replayed' } })

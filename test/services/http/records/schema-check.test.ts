@@ -1,4 +1,5 @@
 import t from 'tap'
+import { whole } from '../../../support/whole.ts'
 import { startHttp } from '../fixture.ts'
 import { getPage } from './fixture.ts'
 
@@ -35,14 +36,17 @@ t.test("values that match no version of the topic's subject are marked", async (
   await register('orders-value', { type: 'string', pattern: '^(a+)+$' })
   await register('other-value', { type: 'number' })
   t.equal((await register('orders-value', { type: 'string' })).status, 200)
-  t.match(await mismatches(), [
-    'none',
-    'none',
-    "not serialized with a schema of 'orders-value'",
-    'must be string',
-    'JSON',
-    'schema 2 is not a version',
-    'schema 9 is not a version',
-    'did not finish',
-  ])
+  t.match(
+    await mismatches(),
+    whole([
+      'none',
+      'none',
+      "not serialized with a schema of 'orders-value'",
+      'must be string',
+      'JSON',
+      'schema 2 is not a version',
+      'schema 9 is not a version',
+      'did not finish',
+    ]),
+  )
 })

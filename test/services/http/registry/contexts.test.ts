@@ -1,5 +1,6 @@
 /** Contexts, aliases and GUIDs, as Confluent's REST API has them. */
 import t from 'tap'
+import { whole } from '../../../support/whole.ts'
 import { recordWith } from '../../registry/memory-registry.ts'
 import { startHttp } from '../fixture.ts'
 
@@ -73,11 +74,14 @@ t.test('references are relative to the context of the schema, and may leave it',
   t.match(await register('box', schema, referring('parcels')), { error_code: 42201 })
   const inside = await register(':.shop:box', schema, referring('parcels'))
   const outside = await register('box', schema, referring(':.shop:parcels'))
-  t.match(await get('/subjects/:.shop:box/versions/1'), referring('parcels'))
-  t.match(await get('/subjects/:.shop:box/versions/1?referenceFormat=qualified'), referring(':.shop:parcels'))
-  t.match(await get(`/schemas/guids/${inside.guid}`), referring(':.shop:parcels'))
+  t.match(await get('/subjects/:.shop:box/versions/1'), whole(referring('parcels')))
+  t.match(
+    await get('/subjects/:.shop:box/versions/1?referenceFormat=qualified'),
+    whole(referring(':.shop:parcels')),
+  )
+  t.match(await get(`/schemas/guids/${inside.guid}`), whole(referring(':.shop:parcels')))
   t.strictSame(await get('/subjects/:.shop:parcels/versions/1/referencedby'), [outside.id, inside.id])
-  t.match(await get('/subjects/box/versions/1/schema?format=resolved'), ['null', { name: 'Parcel' }])
+  t.match(await get('/subjects/box/versions/1/schema?format=resolved'), whole(['null', { name: 'Parcel' }]))
   t.match((await request('DELETE', '/subjects/:.shop:parcels')).body, { error_code: 42206 })
 })
 
@@ -122,9 +126,10 @@ t.test('an alias stands for its target, except in its own config', async (t) => 
   t.match(await get('/contexts/.shop/subjects/near/versions/1'), { subject: ':.shop:parcels' })
   t.match(await register('old%2Fname', '"int"'), plain)
   t.strictSame(await get('/schemas?subjectPrefix=old'), [])
-  t.match(await get('/schemas?subjectPrefix=old&aliases=true'), [
-    { subject: 'orders', aliases: ['old/name'] },
-  ])
+  t.match(
+    await get('/schemas?subjectPrefix=old&aliases=true'),
+    whole([{ subject: 'orders', aliases: ['old/name'] }]),
+  )
   t.equal((await request('PUT', '/config', { alias: 'orders' })).status, 200)
   t.match(await get('/subjects/other/versions'), { error_code: 40401 }, "a context's alias has no effect")
   await request('PUT', '/config/old%2Fname', { alias: null })

@@ -3,6 +3,7 @@
 
 import t from 'tap'
 import { cpuMs } from '../../../support/cpu-time.ts'
+import { whole } from '../../../support/whole.ts'
 import { recordWith } from '../../registry/memory-registry.ts'
 import { startHttpProcess } from '../process.ts'
 import { send } from '../send.ts'
@@ -25,7 +26,7 @@ t.test('the broker responds while large schemas are parsed and compared', async 
     await send(url, 'GET', '/health/live', {})
     progress.longestMs = Math.max(progress.longestMs, cpuMs(pid, 'main thread') - sent)
   }
-  t.match(await registered, [{ status: 200 }, { status: 200 }, { status: 200 }])
+  t.match(await registered, whole([{ status: 200 }, { status: 200 }, { status: 200 }]))
   // The bound is relative and in CPU time, so that a slow or busy machine does not fail the test.
   const wholeMs = cpuMs(pid) - start
   t.ok(progress.longestMs < Math.max(250, wholeMs / 3), `stalled for ${progress.longestMs} of ${wholeMs} ms`)

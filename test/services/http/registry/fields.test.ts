@@ -1,6 +1,7 @@
 // @slow
 /** The registry honours or refuses what Confluent's honours, ignores the rest, and has its error codes. */
 import t from 'tap'
+import { whole } from '../../../support/whole.ts'
 import { recordWith } from '../../registry/memory-registry.ts'
 import { startHttp } from '../fixture.ts'
 
@@ -44,7 +45,7 @@ t.test('a config returns all its fields, and null removes one', async (t) => {
     ...config,
   })
   t.strictSame(await send('GET', '/config/b'), { compatibilityLevel: 'FULL', ...config })
-  t.match(await send('POST', '/subjects/b/versions', { schema }), { schema, ...contract })
+  t.match(await send('POST', '/subjects/b/versions', { schema }), whole({ schema, ...contract }))
   t.hasStrict(await send('PUT', '/config/b', { compatibilityGroup: null }), {
     compatibilityGroup: undefined,
     normalize: true,
@@ -98,10 +99,13 @@ t.test("errors have Confluent's codes", async (t) => {
     )
   t.match(await send('GET', '/subjects/e/versions/1?deleted=true'), { deleted: true })
   t.strictSame(await send('GET', '/subjects/e/versions?deletedOnly=true'), [1])
-  t.match(await send('POST', '/compatibility/subjects/e/versions/?verbose=true', { schema: '"none"' }), {
-    is_compatible: false,
-    messages: [/^Invalid schema/],
-  })
+  t.match(
+    await send('POST', '/compatibility/subjects/e/versions/?verbose=true', { schema: '"none"' }),
+    whole({
+      is_compatible: false,
+      messages: [/^Invalid schema/],
+    }),
+  )
 })
 
 t.test('what GET /schemas returns can be imported as it is', async (t) => {
@@ -172,6 +176,6 @@ t.test('with name validation off, a namespace may have a hyphen', async (t) => {
     })
     const records = `/api/topics/${field}/records`
     await send('POST', `${records}?valueSubject=${subject}`, { value: { a: 1, b: 2 } })
-    t.match(await send('GET', `${records}?encoding=schema`), [{ value: { a: 1, b: 2 } }])
+    t.match(await send('GET', `${records}?encoding=schema`), whole([{ value: { a: 1, b: 2 } }]))
   }
 })

@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import { notInstalled, toolsDirectory } from '../../../install/cache.ts'
+import { whole } from '../../../support/whole.ts'
 import { run } from '../../../wire/clients.ts'
 import { startHttp } from '../fixture.ts'
 
@@ -23,11 +24,14 @@ t.test('each registers, writes, reads, evolves, is refused and resolves referenc
   const { url } = await startHttp(t)
   const { stdout } = await run(python, [script, url])
   const referring = { address: { city: 'Oslo' } }
-  t.match(JSON.parse(stdout.toString()), {
-    avro: { read: { id: 7 }, referring, versions: [1, 2], refused: 409 },
-    json: { read: { id: 7 }, referring, versions: [1, 2], refused: 409 },
-    protobuf: { read: { id: 7, customer: 'Ada' }, versions: [1, 2], refused: 409 },
-  })
+  t.match(
+    JSON.parse(stdout.toString()),
+    whole({
+      avro: { read: { id: 7 }, referring, versions: [1, 2], refused: 409 },
+      json: { read: { id: 7 }, referring, versions: [1, 2], refused: 409 },
+      protobuf: { read: { id: 7, customer: 'Ada' }, versions: [1, 2], refused: 409 },
+    }),
+  )
 })
 
 t.test(

@@ -5,6 +5,7 @@ import t from 'tap'
 import { avro } from '../../../../client/avro/avro.ts'
 import { string } from '../../../../client/client.ts'
 import { SchemaRegistry } from '../../../../client/registry/schema-registry.ts'
+import { whole } from '../../../support/whole.ts'
 import { startHttp } from '../fixture.ts'
 
 const path = '/api/topics/orders/records?encoding=schema'
@@ -27,12 +28,15 @@ t.test('Avro, with dates, bytes and large numbers', async (t) => {
     .typed({ orders: { key: string, value } })
     .producer()
     .send('orders', order, { key: 'a' })
-  t.match((await request('GET', path)).body, [
-    {
-      key: 'a',
-      value: { id: 7, at: '2026-01-02T00:00:00.000Z', digest: 'YWI=', note: 'x' },
-    },
-  ])
+  t.match(
+    (await request('GET', path)).body,
+    whole([
+      {
+        key: 'a',
+        value: { id: 7, at: '2026-01-02T00:00:00.000Z', digest: 'YWI=', note: 'x' },
+      },
+    ]),
+  )
 })
 
 t.test('numbers that JavaScript cannot hold are text', async (t) => {
@@ -41,7 +45,7 @@ t.test('numbers that JavaScript cannot hold are text', async (t) => {
   // 2 ** 60 as a variable-length zigzag number.
   const large = [0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x20]
   await client.producer().send({ topic: 'orders', value: Buffer.from([0, 0, 0, 0, 1, ...large]) })
-  t.match((await request('GET', path)).body, [{ value: '1152921504606846976' }])
+  t.match((await request('GET', path)).body, whole([{ value: '1152921504606846976' }]))
 })
 
 t.test('a value that announces two billion items stays undecoded, and stops nobody', async (t) => {
@@ -50,7 +54,7 @@ t.test('a value that announces two billion items stays undecoded, and stops nobo
   // 2 ** 31 as a variable-length zigzag number.
   const value = Buffer.from([0, 0, 0, 0, 1, 0x80, 0x80, 0x80, 0x80, 0x10])
   await client.producer().send({ topic: 'orders', value })
-  t.match((await request('GET', path)).body, [{ valueBase64: value.toString('base64') }])
+  t.match((await request('GET', path)).body, whole([{ valueBase64: value.toString('base64') }]))
 })
 
 t.test('JSON Schema and Protobuf; other values stay text', async (t) => {
@@ -73,14 +77,17 @@ t.test('JSON Schema and Protobuf; other values stay text', async (t) => {
     Buffer.from([0, 0, 0, 0, 99, 1]),
   ]
   await client.producer().sendAll(values.map((value) => ({ topic: 'orders', partition: 0, value })))
-  t.match((await request('GET', path)).body, [
-    { value: { id: 7 } },
-    { value: { id: '7', line: { color: 'BLUE' } } },
-    { value: { id: '7' } },
-    { value: { color: 'BLUE' } },
-    { value: 'text' },
-    { value: '\0\0\0\0c\u0001' },
-  ])
+  t.match(
+    (await request('GET', path)).body,
+    whole([
+      { value: { id: 7 } },
+      { value: { id: '7', line: { color: 'BLUE' } } },
+      { value: { id: '7' } },
+      { value: { color: 'BLUE' } },
+      { value: 'text' },
+      { value: '\0\0\0\0c\u0001' },
+    ]),
+  )
 })
 
 t.test('two schemas may refer to the same one', async (t) => {

@@ -8,6 +8,7 @@ import { Workers } from '../../../../src/io/workers.ts'
 import type { HttpIdentity } from '../../../../src/services/http/access/authentication.ts'
 import { type CallerEnvironment, HttpCaller, setCaller } from '../../../../src/services/http/access/caller.ts'
 import { registryRoutes } from '../../../../src/services/http/registry/routes.ts'
+import { whole } from '../../../support/whole.ts'
 import { startHttp } from '../fixture.ts'
 
 t.test('a content type without a body is no mistake, and null is as good as nothing', async (t) => {
@@ -91,7 +92,7 @@ t.test('lists come in pages, by prefix in all contexts, and with what is deleted
     ['/subjects?deleted=False&deleted_only=True', ['b-value']],
   ]
   for (const [path, expected] of lists) t.strictSame((await request('GET', path)).body, expected, path)
-  t.match((await request('GET', '/schemas?offset=1&limit=5')).body, [{ subject: 'a-value' }])
+  t.match((await request('GET', '/schemas?offset=1&limit=5')).body, whole([{ subject: 'a-value' }]))
   t.strictSame((await request('GET', '/schemas?offset=2&limit=5')).body, [], 'a client that pages has an end')
 })
 

@@ -7,6 +7,7 @@ import t from 'tap'
 import { avro } from '../../../../client/avro/avro.ts'
 import { string } from '../../../../client/client.ts'
 import { SchemaRegistry } from '../../../../client/registry/schema-registry.ts'
+import { whole } from '../../../support/whole.ts'
 import { startHttp } from '../fixture.ts'
 
 const order = (...fields: object[]) => JSON.stringify({ type: 'record', name: 'Order', fields })
@@ -41,10 +42,13 @@ t.test('a schema that breaks readers is refused, unless the level allows it', as
     body: { error_code: 409, message: /the field 'total' at '\/fields\/1' has no default value/ },
   })
   const check = '/compatibility/subjects/orders-value/versions/latest?verbose=true'
-  t.match((await request('POST', check, { schema: breaking })).body, {
-    is_compatible: false,
-    messages: [/total/],
-  })
+  t.match(
+    (await request('POST', check, { schema: breaking })).body,
+    whole({
+      is_compatible: false,
+      messages: [/total/],
+    }),
+  )
   t.strictSame((await request('GET', '/config')).body, { compatibilityLevel: 'BACKWARD' })
   t.match(await request('GET', '/config/orders-value'), { status: 404, body: { error_code: 40408 } })
   t.strictSame((await request('PUT', '/config/orders-value', { compatibility: 'forward' })).body, {
@@ -137,9 +141,9 @@ t.test('a reference to version -1 is one to the latest version at this time', as
   })
   t.match(await request('POST', '/subjects/orders/versions', body), { status: 200, body: { id: 3 } })
   t.match(await request('POST', '/subjects/orders/versions', body), { status: 200, body: { id: 3 } })
-  t.match(await request('POST', '/subjects/orders', body), { body: { references: [{ version: 2 }] } })
+  t.match(await request('POST', '/subjects/orders', body), whole({ body: { references: [{ version: 2 }] } }))
   await request('POST', '/subjects/customer/versions', customer(name, { ...name, name: 'town' }))
-  t.match((await request('GET', '/schemas/ids/3')).body, { references: [{ version: 2 }] })
+  t.match((await request('GET', '/schemas/ids/3')).body, whole({ references: [{ version: 2 }] }))
   t.strictSame((await request('GET', '/subjects/customer/versions/2/referencedby')).body, [3])
 })
 
@@ -163,7 +167,7 @@ t.test('JSON Schemas evolve, refer to each other, and keep to their type', async
   const versions = '/subjects/orders-value/versions'
   t.match(await request('POST', versions, json(first)), { status: 422, body: { message: /customer.json/ } })
   t.match(await request('POST', versions, json(first, references)), { status: 200, body: { id: 2 } })
-  t.match((await request('GET', '/schemas/ids/2')).body, { schemaType: 'JSON', references })
+  t.match((await request('GET', '/schemas/ids/2')).body, whole({ schemaType: 'JSON', references }))
   t.strictSame((await request('GET', '/schemas/ids/2/schema')).body, first)
 
   const second = order({ customer: { $ref: 'customer.json' }, note: { type: 'string' } })
@@ -205,9 +209,12 @@ t.test('Protobuf schemas import each other, and are given as text or as descript
   })
   const serialized: { schema: string } = (await request('GET', '/schemas/ids/2?format=serialized')).body
   const copy = { ...first, schema: serialized.schema }
-  t.match(await request('POST', '/compatibility/subjects/orders-value/versions?verbose=True', copy), {
-    body: { is_compatible: true, messages: [] },
-  })
+  t.match(
+    await request('POST', '/compatibility/subjects/orders-value/versions?verbose=True', copy),
+    whole({
+      body: { is_compatible: true, messages: [] },
+    }),
+  )
 })
 
 t.test('wrong requests get the errors of a registry', async (t) => {

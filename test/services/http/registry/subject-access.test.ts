@@ -3,6 +3,7 @@
 import library from '@kafkajs/confluent-schema-registry'
 import t from 'tap'
 import { onCluster, onTopic } from '../../../../src/protocol/acl.ts'
+import { whole } from '../../../support/whole.ts'
 import { passwordOf, SecuredBrokers } from '../access/secured.ts'
 
 const secured = await SecuredBrokers.start(t)
@@ -46,10 +47,13 @@ t.test("a change is audited under the user's name, and a repeated registration i
     .eventsOf(1, 'audit.change')
     .filter(({ principal }) => principal === 'User:alice')
   t.equal(changes.length, 1)
-  t.match(changes[0], {
-    action: 'POST /subjects/:subject/versions',
-    records: [{ subject: 'orders-key', version: 1 }],
-  })
+  t.match(
+    changes[0],
+    whole({
+      action: 'POST /subjects/:subject/versions',
+      records: [{ subject: 'orders-key', version: 1 }],
+    }),
+  )
 })
 
 t.test('lists are filtered before they are paged, also the subjects of a shared id', async (t) => {
@@ -116,8 +120,8 @@ t.test(
     }))
     await alice('POST', '/api/topics/orders/records?encoding=base64', values)
     const path = '/api/topics/orders/records?encoding=schema'
-    t.match((await admin('GET', path)).body, [{ value: { total: 7 } }, { value: { hidden_field: 7 } }])
-    t.match((await bob('GET', path)).body, [{ value: { total: 7 } }, { value: String }])
+    t.match((await admin('GET', path)).body, whole([{ value: { total: 7 } }, { value: { hidden_field: 7 } }]))
+    t.match((await bob('GET', path)).body, whole([{ value: { total: 7 } }, { value: String }]))
     t.equal((await bob('GET', '/api/topics/_schemas/records')).status, 403)
   },
 )

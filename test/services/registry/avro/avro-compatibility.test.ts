@@ -3,6 +3,7 @@ import avsc from 'avsc'
 import t from 'tap'
 import { incompatibilities } from '../../../../src/services/registry/avro/avro-compatibility.ts'
 import { parseAvro } from '../../../../src/services/registry/avro/avro-schema.ts'
+import { whole } from '../../../support/whole.ts'
 
 const order = (...fields: object[]) => ({ type: 'record', name: 'Order', fields })
 const color = (symbols: string[], more: object = {}) => ({ type: 'enum', name: 'Color', symbols, ...more })
@@ -91,13 +92,15 @@ t.test('messages name what breaks', async (t) => {
   const compare = (reader: unknown, writer: unknown) =>
     incompatibilities(parseAvro(JSON.stringify(reader)), parseAvro(JSON.stringify(writer)))
   const base = order({ name: 'id', type: 'int' })
-  t.match(compare(order({ name: 'id', type: 'int' }, { name: 'note', type: 'string' }), base), [
-    /^the field 'note' at '\/fields\/1' has no default value/,
-  ])
-  t.match(compare(order({ name: 'id', type: 'string' }), base), [
-    /^the type at '\/fields\/0\/type' has changed from int to string$/,
-  ])
-  t.match(compare(color(['RED']), color(['RED', 'BLUE'])), [/the enum Color lacks 'BLUE'/])
+  t.match(
+    compare(order({ name: 'id', type: 'int' }, { name: 'note', type: 'string' }), base),
+    whole([/^the field 'note' at '\/fields\/1' has no default value/]),
+  )
+  t.match(
+    compare(order({ name: 'id', type: 'string' }), base),
+    whole([/^the type at '\/fields\/0\/type' has changed from int to string$/]),
+  )
+  t.match(compare(color(['RED']), color(['RED', 'BLUE'])), whole([/the enum Color lacks 'BLUE'/]))
   t.strictSame(compare(color(['RED'], { default: 'RED' }), color(['RED', 'BLUE'])), [])
 })
 

@@ -8,6 +8,7 @@ import { Ajv2020 } from 'ajv/dist/2020.js'
 import t from 'tap'
 import { jsonSchema } from '../../../../src/services/registry/json/json-compatibility.ts'
 import { parseJsonSchema } from '../../../../src/services/registry/json/json-schema.ts'
+import { whole } from '../../../support/whole.ts'
 
 const parse = (schema: unknown) => parseJsonSchema(JSON.stringify(schema), [])
 const compare = (writer: unknown, reader: unknown) =>
@@ -201,7 +202,7 @@ t.test('recursive schemas are compared once, and large ones end', async (t) => {
   const tree = (value: object) =>
     properties({ value, children: list({ $ref: '#' }) }, { $id: 'https://example.org/tree' })
   t.strictSame(compare(tree(string), tree(string)), [])
-  t.match(compare(tree(string), tree(number)), [/from string to number/])
+  t.match(compare(tree(string), tree(number)), whole([/from string to number/]))
   const wide = { anyOf: Array.from({ length: 200 }, (_, n) => ({ type: 'string', maxLength: n })) }
   t.match(compare(wide, { anyOf: [...wide.anyOf].reverse().slice(1) }).join(), /too large|fewer choices/)
 })
@@ -222,7 +223,11 @@ t.test('large schemas can evolve', async (t) => {
     [],
     'one more event, and all others changed and moved',
   )
-  t.match(compare(before, { oneOf: events(501, 10).slice(1) }), [/lacks 0/], 'an event that is replaced')
+  t.match(
+    compare(before, { oneOf: events(501, 10).slice(1) }),
+    whole([/lacks 0/]),
+    'an event that is replaced',
+  )
   const symbols = (count: number) => ({ enum: times(count, (n) => `s${n}`) })
   t.strictSame(compare(symbols(20_000), symbols(20_001)), [], 'one more symbol')
 })
@@ -237,7 +242,7 @@ t.test('a chain of references may be longer than the stack', async (t) => {
     },
   })
   t.strictSame(compare(chain(integer), chain(number)), [])
-  t.match(compare(chain(number), chain(integer)), [/from number to integer/])
+  t.match(compare(chain(number), chain(integer)), whole([/from number to integer/]))
 })
 
 t.test('a choice that fails leaves no verdict that has relied on it', async (t) => {
@@ -247,9 +252,10 @@ t.test('a choice that fails leaves no verdict that has relied on it', async (t) 
     definitions: { A: properties({ b: ref('B'), value }), B: properties({ a: ref('A') }) },
   })
   const reader = schema(number, { anyOf: [ref('A'), { type: 'object' }] })
-  t.match(compare(schema(string, ref('A')), reader), [
-    /at '#\/properties\/second\/properties\/a\/properties\/value'/,
-  ])
+  t.match(
+    compare(schema(string, ref('A')), reader),
+    whole([/at '#\/properties\/second\/properties\/a\/properties\/value'/]),
+  )
 })
 
 t.test(
@@ -266,13 +272,19 @@ t.test(
 
 t.test('numbers stay as they were written', async (t) => {
   const text = '{"default":2.0,"maximum":1.10000000000000000001,"minimum":-1E3}'
-  t.match(parseJsonSchema(text, []), { text, earlierTexts: ['{"default":2,"maximum":1.1,"minimum":-1000}'] })
+  t.match(
+    parseJsonSchema(text, []),
+    whole({ text, earlierTexts: ['{"default":2,"maximum":1.1,"minimum":-1000}'] }),
+  )
 })
 
 t.test('names and patterns of users do no harm', async (t) => {
   const inherited = properties({ constructor: string, toString: string }, closed)
   t.strictSame(compare(properties({}, closed), inherited), [])
-  t.match(compare(inherited, properties({}, closed)), [/'constructor' was removed/, /'toString' was removed/])
+  t.match(
+    compare(inherited, properties({}, closed)),
+    whole([/'constructor' was removed/, /'toString' was removed/]),
+  )
   for (const pattern of ['^(a+)+$', '^(a|a)*$', '^(a|a){50}$']) {
     const slow = properties({}, { ...closed, patternProperties: { [pattern]: string } })
     t.throws(() => compare(properties({ [`${'a'.repeat(49)}!`]: string }, closed), slow), {
@@ -314,5 +326,8 @@ t.test('what is no schema is refused with its reason', async (t) => {
     maximum: 5,
     exclusiveMaximum: true,
   }
-  t.match(compare(draft4, { ...draft4, maximum: 4 }), [/maximum/, /exclusiveMaximum has changed from 5 to 4/])
+  t.match(
+    compare(draft4, { ...draft4, maximum: 4 }),
+    whole([/maximum/, /exclusiveMaximum has changed from 5 to 4/]),
+  )
 })

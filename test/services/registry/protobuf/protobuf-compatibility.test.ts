@@ -10,6 +10,7 @@ import { textOfDescriptor } from '../../../../src/services/registry/protobuf/pro
 import { formatProtobuf } from '../../../../src/services/registry/protobuf/protobuf-format.ts'
 import { parseProtobuf } from '../../../../src/services/registry/protobuf/protobuf-schema.ts'
 import { descriptorOf } from '../../../../src/services/registry/protobuf/protobuf-serialized.ts'
+import { whole } from '../../../support/whole.ts'
 
 const proto3 = (text: string) => parseProtobuf(`syntax = "proto3"; package shop; ${text}`, [])
 const proto2 = (text: string) => parseProtobuf(`syntax = "proto2"; package shop; ${text}`, [])
@@ -75,11 +76,12 @@ t.test('the usual changes get the answers of Confluent, with a reason that names
   }
   const [without, required] = ['', 'required int32 b = 2;'].map((body) => proto2(`message Order { ${body} }`))
   if (without === undefined || required === undefined) throw new Error('two schemas')
-  t.match(protobufSchema.incompatibilities(required, without), [
-    /the required field 2 \('b'\) of Order is new/,
-  ])
+  t.match(
+    protobufSchema.incompatibilities(required, without),
+    whole([/the required field 2 \('b'\) of Order is new/]),
+  )
   const moved = parseProtobuf('syntax = "proto2"; package other; message Order {}', [])
-  t.match(protobufSchema.incompatibilities(moved, without), [/from 'shop' to 'other'/])
+  t.match(protobufSchema.incompatibilities(moved, without), whole([/from 'shop' to 'other'/]))
 })
 
 const source = `syntax = "proto3";
@@ -113,7 +115,7 @@ service Orders {
 t.test('white space makes no difference, also to the text that earlier releases stored', async (t) => {
   const { text } = parseProtobuf(source, [])
   for (const given of [source, source.replace(/\s+/g, ' '), source + ' '.repeat(900_000)])
-    t.hasStrict(parseProtobuf(given, []), { text, earlierTexts: [source] })
+    t.hasStrict(parseProtobuf(given, []), whole({ text, earlierTexts: [source] }))
   const commented = 'syntax = "proto3";\n// An order.\nmessage Order {\n  string id = 1; // its id\n}'
   t.equal(formatProtobuf(commented), commented)
   const options = 'option (a).b = { c: [1, 2] };'
@@ -181,7 +183,10 @@ t.test('messages of other files are compared, too', async (t) => {
     const source = 'syntax = "proto3"; import "customer.proto"; message Order { crm.Customer customer = 1; }'
     return parseProtobuf(source, [{ name: 'customer.proto', schema: customer }])
   }
-  t.match(protobufSchema.incompatibilities(order('string'), order('int32')), [/field 1 \('id'\) of Customer/])
+  t.match(
+    protobufSchema.incompatibilities(order('string'), order('int32')),
+    whole([/field 1 \('id'\) of Customer/]),
+  )
   t.strictSame(protobufSchema.incompatibilities(order('string'), order('string')), [])
 })
 

@@ -9,6 +9,7 @@ import { readDeclaration } from '../../../../src/operations/declaration/declarat
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
 import { freePortsAt } from '../../../support/ports.ts'
 import { until } from '../../../support/until.ts'
+import { whole } from '../../../support/whole.ts'
 import { clientFor, clusterFor, valuesOf } from '../fixture.ts'
 
 const page = readFileSync(new URL('../../../../../docs/testing.md', import.meta.url), 'utf8')
@@ -36,14 +37,14 @@ t.test("the manual's example, on three brokers that allow nobody anything", asyn
       headers: [{ key: 'source', value: 'seed' }],
     },
   ]
-  t.match(await cluster.records('orders', { encoding: 'schema' }), expected)
+  t.match(await cluster.records('orders', { encoding: 'schema' }), whole(expected))
   t.strictSame(await cluster.records('audit'), [])
   t.ok(cluster.brokers[0]?.http, 'schemas turn HTTP on')
   await cluster.brokers[0]?.stop()
   cluster.faults.failRequests({ api: 'Fetch', error: 'NOT_LEADER_OR_FOLLOWER' })
   t.match(
     await cluster.records('orders', { encoding: 'schema' }),
-    expected,
+    whole(expected),
     'after a failover, and despite faults',
   )
 })

@@ -1,5 +1,6 @@
 // @slow
 import t from 'tap'
+import { whole } from '../../../support/whole.ts'
 import { clientFor, clusterFor, kafkajsConsumer, kafkajsProducer, valuesOf } from '../fixture.ts'
 
 const noRetries = { retry: { retries: 0 } }
@@ -27,7 +28,7 @@ t.test('failRequests serves the other partitions of a request, until it is undon
     Promise.allSettled([0, 1].map((partition) => producer.send({ topic: 'orders', partition, value })))
   {
     using _ = cluster.faults.failRequests({ api: 'Produce', partition: 1, error: 'INVALID_RECORD' })
-    t.match(await send('a'), [{ status: 'fulfilled' }, { reason: { code: 'INVALID_RECORD' } }])
+    t.match(await send('a'), whole([{ status: 'fulfilled' }, { reason: { code: 'INVALID_RECORD' } }]))
   }
   await send('b')
   t.strictSame(await valuesOf(cluster, 'orders'), ['a', 'b', 'b'])

@@ -1,6 +1,7 @@
 import t from 'tap'
 import { Arrivals } from '../../../../src/tools/cli/bench/arrivals.ts'
 import { Meter } from '../../../../src/tools/cli/bench/meter.ts'
+import { whole } from '../../../support/whole.ts'
 
 t.test('a duplicate or a record of another producer does not hide a lost record', async (t) => {
   const meter = new Meter(0)
@@ -11,7 +12,7 @@ t.test('a duplicate or a record of another producer does not hide a lost record'
   for (const value of [first, first, send(theirs, 1), null, Buffer.from('short')]) ours.arrived(value)
   ours.expire(Infinity)
   t.strictSame([meter.throughput.records, ours.unexpected, ours.pending], [1, 1, 0])
-  t.match(meter.errors, [{ code: 'NOT_RECEIVED', count: 1 }])
+  t.match(meter.errors, whole([{ code: 'NOT_RECEIVED', count: 1 }]))
 })
 
 t.test('a record that has expired is not counted again when its producer gives up', async (t) => {

@@ -8,6 +8,7 @@ import { readCommandConfig } from '../../../../src/tools/cli/command-config/comm
 import { ScriptedSasl } from '../../../client/security/scripted-sasl.ts'
 import { CertificateAuthority } from '../../../support/certificates.ts'
 import { newDirectory } from '../../../support/directory.ts'
+import { whole } from '../../../support/whole.ts'
 import { clientSecret, IdentityProvider } from '../../../wire/security/identity-provider.ts'
 import { lograft } from '../executable.ts'
 import { propertiesText } from './properties-text.ts'
@@ -117,7 +118,7 @@ t.test('verification is turned off only on request', async (t) => {
   t.strictSame(tlsOf('ssl.endpoint.identification.algorithm=HTTPS'), [])
   t.strictSame(tlsOf('ssl.endpoint.identification.algorithm='), ['checkServerIdentity'])
   t.strictSame(tlsOf('enable.ssl.certificate.verification=false'), ['rejectUnauthorized'])
-  t.match(readCommandConfig(file).warnings, [/not verified/])
+  t.match(readCommandConfig(file).warnings, whole([/not verified/]))
 })
 
 t.test('OAuth client credentials in three notations, and a token in a file', async (t) => {

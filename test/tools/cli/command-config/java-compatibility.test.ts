@@ -12,6 +12,7 @@ import {
 } from '../../../security/authentication/fixture.ts'
 import { start, temporaryDirectory } from '../../../security/tls/fixture.ts'
 import { CertificateAuthority } from '../../../support/certificates.ts'
+import { whole } from '../../../support/whole.ts'
 import { propertiesText } from './properties-text.ts'
 
 const directory = temporaryDirectory()
@@ -80,7 +81,7 @@ t.test('a file for both Java and librdkafka uses the stores of Java', async (t) 
     `ssl.ca.location=${files.cert}`,
   ]
   t.strictSame(tlsOf(...lines).ca, [authority.cert])
-  t.match(read('security.protocol=SSL', ...lines).warnings, [/no effect.*ssl.ca.location/])
+  t.match(read('security.protocol=SSL', ...lines).warnings, whole([/no effect.*ssl.ca.location/]))
 })
 
 t.test('the section KafkaClient of the JAAS file in KAFKA_OPTS', async (t) => {

@@ -6,6 +6,7 @@ import { createClient } from '../../../client/create-client.ts'
 import { password } from '../../../handlers/security/secured.ts'
 import { newDirectory } from '../../../support/directory.ts'
 import { until } from '../../../support/until.ts'
+import { whole } from '../../../support/whole.ts'
 import { jsonLines, lograft, type Outcome } from '../executable.ts'
 
 export type AclCommand = (line: string) => Promise<Outcome>
@@ -46,11 +47,14 @@ export async function assertAclSession(t: Test, bootstrap: string): Promise<void
     `check --principal ${principal} --host ::1 --consumer --topic cli.secret --group other`,
   )
   t.equal(checked.code, 1)
-  t.match(checked.stdout.trimEnd().split('\n'), [
-    `denied: Read on Topic 'cli.secret': the ACL "Deny User:cli from 0:0:0:0:0:0:0:1 to Read Topic 'cli.secret'" applies`,
-    /^allowed: Describe on Topic 'cli.secret': the ACL "Allow User:cli from \* to \w+ Topic 'cli.' \(prefixed\)" applies$/,
-    /^denied: Read on Group 'other': /,
-  ])
+  t.match(
+    checked.stdout.trimEnd().split('\n'),
+    whole([
+      `denied: Read on Topic 'cli.secret': the ACL "Deny User:cli from 0:0:0:0:0:0:0:1 to Read Topic 'cli.secret'" applies`,
+      /^allowed: Describe on Topic 'cli.secret': the ACL "Allow User:cli from \* to \w+ Topic 'cli.' \(prefixed\)" applies$/,
+      /^denied: Read on Group 'other': /,
+    ]),
+  )
   t.equal(jsonLines(await acl(`remove ${consumer} --json`)).length, 3)
   t.match(await acl('remove --topic cli.secret --force'), { code: 0, stdout: /^removed 1 ACL\n/ })
   await shown(0)

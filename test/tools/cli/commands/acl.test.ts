@@ -2,6 +2,7 @@
 import t from 'tap'
 import { securedSettings } from '../../../handlers/security/secured.ts'
 import { startBroker } from '../../../support/process-cluster.ts'
+import { whole } from '../../../support/whole.ts'
 import { aclCommandFor, assertAclSession, clientOf } from './acl-session.ts'
 
 const { bootstrap } = await startBroker(t, {
@@ -34,8 +35,8 @@ t.test('the shorthands suffice for a transactional consumer and producer with sn
     void transaction.send({ topic: 'bills', value: 'b' })
   })
   await client.snapshots.save({ topic: 'carts', partition: 0, offset: 1, content: 'state' })
-  t.match(await client.snapshots.list('carts'), [{ offset: 1 }])
-  t.match(await client.admin().describeTopics(['bills']), [{ name: 'bills' }])
+  t.match(await client.snapshots.list('carts'), whole([{ offset: 1 }]))
+  t.match(await client.admin().describeTopics(['bills']), whole([{ name: 'bills' }]))
   await t.rejects(client.admin().deleteTopics(['carts']), { code: 'TOPIC_AUTHORIZATION_FAILED' })
   await t.rejects(client.admin().describeAcls(), {
     code: 'CLUSTER_AUTHORIZATION_FAILED',

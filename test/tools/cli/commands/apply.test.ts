@@ -3,6 +3,7 @@
 import t from 'tap'
 import { fileWriter, topicsFile } from '../../../operations/declaration/fixture.ts'
 import { until } from '../../../support/until.ts'
+import { whole } from '../../../support/whole.ts'
 import { clientFor, clusterFor, valuesOf } from '../../../testkit/embedded/fixture.ts'
 import { jsonLines, lograft, outcomeOf, start } from '../executable.ts'
 import { lograftLine, noTerminal, PseudoTerminal } from '../pseudo-terminal.ts'
@@ -30,15 +31,18 @@ t.test('records go only after a confirmation, and until then nothing changes', a
   t.match(await apply(file, '--dry-run', '--yes'), { code: 0, stdout })
   t.match(await apply(file), { code: 2, stdout, stderr: /nothing was changed.*--yes/ })
   t.match(await outcomeOf(start(['apply', write(file), ...address])), { code: 2 }, 'with stdin left open')
-  t.match(await admin.listTopics(), [{ name: 'clicks' }])
-  t.match(jsonLines(await apply(file, '--yes', '--json')), [
-    { topic: 'clicks-new', action: 'create' },
-    {
-      topic: 'clicks',
-      configs: { 'retention.ms': { from: '604800000', to: '3600000' } },
-      risks: [/1 record now/],
-    },
-  ])
+  t.match(await admin.listTopics(), whole([{ name: 'clicks' }]))
+  t.match(
+    jsonLines(await apply(file, '--yes', '--json')),
+    whole([
+      { topic: 'clicks-new', action: 'create' },
+      {
+        topic: 'clicks',
+        configs: { 'retention.ms': { from: '604800000', to: '3600000' } },
+        risks: [/1 record now/],
+      },
+    ]),
+  )
   await until('the record is deleted', async () => (await valuesOf(cluster, 'clicks')).length === 0)
   t.match(await apply(file, '--check'), { code: 0, stdout: /^the cluster matches/ })
 })
@@ -81,7 +85,7 @@ t.test('schemas and records are applied, or skipped on request', async (t) => {
   t.match(await apply(fileFor('a'), '--skip-schemas', '--skip-records'), { code: 0, stdout: /1 change made/ })
   t.match(await apply(fileFor('b'), '--registry', cluster.brokers[0]?.http ?? ''), { code: 0 })
   t.strictSame(await valuesOf(cluster, 'a'), [])
-  t.match(await cluster.records('b', { encoding: 'schema' }), [{ value: 7 }])
+  t.match(await cluster.records('b', { encoding: 'schema' }), whole([{ value: 7 }]))
 })
 
 t.test('an export matches its cluster, and gives a different cluster the same 1,000 topics', async (t) => {

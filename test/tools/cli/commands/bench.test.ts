@@ -10,6 +10,7 @@ import type { Percentiles } from '../../../../src/tools/cli/bench/percentiles.ts
 import type { LatencyName } from '../../../../src/tools/cli/bench/workloads.ts'
 import { newDirectory } from '../../../support/directory.ts'
 import { startProcessCluster } from '../../../support/process-cluster.ts'
+import { whole } from '../../../support/whole.ts'
 import { clusterFor } from '../../../testkit/embedded/fixture.ts'
 import { commandsFor, jsonLines, lograft, type Outcome, outcomeOf, start } from '../executable.ts'
 
@@ -136,10 +137,12 @@ t.test('lists of acks and codecs give one table, and JSON events compress with l
   )
   t.match(
     results.filter(({ type }) => type === 'result'),
-    ['none', 'lz4'].map((compression) => ({
-      records: 200,
-      settings: { acks: 'all', compression, values: 'json' },
-    })),
+    whole(
+      ['none', 'lz4'].map((compression) => ({
+        records: 200,
+        settings: { acks: 'all', compression, values: 'json' },
+      })),
+    ),
   )
   const client = new Client({ bootstrap: cluster.bootstrap })
   t.teardown(() => client.close())

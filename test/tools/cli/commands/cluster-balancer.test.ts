@@ -5,6 +5,7 @@ import { Client } from '../../../../client/client.ts'
 import { partitionsOf } from '../../../../client/connection/metadata.ts'
 import { startProcessCluster } from '../../../support/process-cluster.ts'
 import { until } from '../../../support/until.ts'
+import { whole } from '../../../support/whole.ts'
 import { commandsFor } from '../executable.ts'
 
 const patienceMs = 120_000
@@ -60,9 +61,12 @@ t.test(
     t.strictSame([keys.length, new Set(keys).size], [load.sent, load.sent])
     t.match((await run('cluster', 'balancer')).stdout, /^1 +host-1 +absent +0 /m)
     const response = await fetch(`${cluster.node(2).http}/api/cluster/balancer`)
-    t.match(await response.json(), {
-      brokers: [{ nodeId: 1, presence: 'absent', replicas: 0 }, ...Array(3).fill({ presence: 'up' })],
-    })
+    t.match(
+      await response.json(),
+      whole({
+        brokers: [{ nodeId: 1, presence: 'absent', replicas: 0 }, ...Array(3).fill({ presence: 'up' })],
+      }),
+    )
   },
 )
 

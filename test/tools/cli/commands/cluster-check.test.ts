@@ -5,6 +5,7 @@ import t from 'tap'
 import { Client } from '../../../../client/client.ts'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
 import { until } from '../../../support/until.ts'
+import { whole } from '../../../support/whole.ts'
 import { lograft } from '../executable.ts'
 
 t.test('cluster status --check and the metrics agree on what is unhealthy', async (t) => {
@@ -36,7 +37,7 @@ t.test('cluster status --check and the metrics agree on what is unhealthy', asyn
   await untilGauges('0,0,1')
   const below = await status('--check', '--json')
   t.match(below, { code: 1, stderr: /1 partition below min\.insync\.replicas/ })
-  t.match(JSON.parse(below.stdout), { isHealthy: false, underMinInSync: [{ topic: 'strict' }] })
+  t.match(JSON.parse(below.stdout), whole({ isHealthy: false, underMinInSync: [{ topic: 'strict' }] }))
   t.match(await status(), { code: 0, stdout: /partitions below min\.insync\.replicas\n.*\nstrict/ })
   await admin.deleteTopics(['strict'])
   t.match(await status('--check'), { code: 0 })
@@ -137,7 +138,10 @@ t.test(
       stdout: /UNREPAIRED DAMAGE.*\n.*\nledger +0 +1 +offsets 0 to 0/,
       stderr: /unrepaired damage on broker 1/,
     })
-    t.match(await (await fetch(`${http}/api/stats/cluster`)).json(), { brokers: [{ damagedReplicas: 1 }] })
+    t.match(
+      await (await fetch(`${http}/api/stats/cluster`)).json(),
+      whole({ brokers: [{ damagedReplicas: 1 }] }),
+    )
     await run('topic', 'empty', 'ledger', '--yes')
     await untilGauge(0)
     t.match(await run('cluster', 'status', '--check'), { code: 0 })

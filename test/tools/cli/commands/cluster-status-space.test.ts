@@ -15,6 +15,7 @@ import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
 import { send } from '../../../services/http/send.ts'
 import { environment } from '../../../support/processes.ts'
 import { until } from '../../../support/until.ts'
+import { whole } from '../../../support/whole.ts'
 import { commandsFor, executable } from '../executable.ts'
 
 async function start(t: Test) {
@@ -85,7 +86,7 @@ t.test('topics that are deleted, compacted or tiered', async (t) => {
     /\n {2}small, 24\.\d kB: Deletes all records.*\n {4}lograft topic empty small -/,
   )
   const { body } = await send(cluster.brokers[0]?.http ?? '', 'GET', '/api/cluster/full-brokers')
-  t.hasStrict(body, [{ topics }], 'the console gets the same advice')
+  t.hasStrict(body, whole([{ topics }]), 'the console gets the same advice')
   for (const topic of topics) await follow(topic)
   t.match(
     (await advice()).find(({ name }) => name === 'prices'),

@@ -1,6 +1,7 @@
 // @slow runs the executable
 import t from 'tap'
 import { until } from '../../../support/until.ts'
+import { whole } from '../../../support/whole.ts'
 import { run } from '../../backup/site.ts'
 import { newStore, retentionOf, tiered, withStore } from '../../tiered-site.ts'
 import { commandsFor } from '../executable.ts'
@@ -19,7 +20,8 @@ t.test('cluster status --check warns of failing uploads, and passes', async (t) 
     code: 0,
     stdout: /WARNING: uploads to the object store fail for 1 partition: orders-0 \(for \d+ \w+\)/,
   })
-  t.match(await cli.json('cluster', 'status'), [
-    { isHealthy: true, failingUploads: [{ topic: 'orders', partition: 0, failingMs: Number }] },
-  ])
+  t.match(
+    await cli.json('cluster', 'status'),
+    whole([{ isHealthy: true, failingUploads: [{ topic: 'orders', partition: 0, failingMs: Number }] }]),
+  )
 })

@@ -4,6 +4,7 @@ import t from 'tap'
 import { Client } from '../../../../client/client.ts'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
 import { until } from '../../../support/until.ts'
+import { whole } from '../../../support/whole.ts'
 import { commandsFor, lograft, outcomeOf, start } from '../executable.ts'
 
 const cluster = await startCluster({ nodes: 4 })
@@ -52,7 +53,7 @@ t.test('the list and the status say what holds a reassignment back', async (t) =
     t.match(stdout, /\nsingle +0 +1,4 +1 +4 +a leader\n/)
     t.match(stdout, /throttle.*: orders\n/)
   }
-  t.match(await json('cluster', 'status'), [{ throttledTopics: ['orders'] }])
+  t.match(await json('cluster', 'status'), whole([{ throttledTopics: ['orders'] }]))
 })
 
 t.test(

@@ -8,6 +8,7 @@ import { Client } from '../../../../client/client.ts'
 import { newDirectory } from '../../../support/directory.ts'
 import { startProcessCluster } from '../../../support/process-cluster.ts'
 import { until } from '../../../support/until.ts'
+import { whole } from '../../../support/whole.ts'
 import { kafkajs } from '../../../wire/readers.ts'
 import { commandsFor, lograft } from '../executable.ts'
 
@@ -61,30 +62,33 @@ t.test('status', async (t) => {
     return [...voters, ...observers].every(({ lag }) => lag === 0)
   })
   const [status] = await json('cluster', 'status')
-  t.match(status, {
-    clusterId: String,
-    controllerId: Number,
-    brokers: [
-      { nodeId: 1, host: '127.0.0.1', port: Number, rack: null, preferred: 1, hosts: 1, behind: 0 },
-      { nodeId: 2, preferred: 1, hosts: 2, behind: 0 },
-      { nodeId: 3, preferred: 0, hosts: 1, behind: 0 },
-      { nodeId: 4, rack: 'west', leads: 0, hosts: 0 },
-    ],
-    quorum: {
-      leader: status?.controllerId,
-      replicas: [
-        { nodeId: 1, lag: 0 },
-        { nodeId: 2, lag: 0 },
-        { nodeId: 3, lag: 0 },
-        { nodeId: 4, role: 'observer', lag: 0 },
+  t.match(
+    status,
+    whole({
+      clusterId: String,
+      controllerId: Number,
+      brokers: [
+        { nodeId: 1, host: '127.0.0.1', port: Number, rack: null, preferred: 1, hosts: 1, behind: 0 },
+        { nodeId: 2, preferred: 1, hosts: 2, behind: 0 },
+        { nodeId: 3, preferred: 0, hosts: 1, behind: 0 },
+        { nodeId: 4, rack: 'west', leads: 0, hosts: 0 },
       ],
-    },
-    topics: 1,
-    partitions: 2,
-    leaderless: [],
-    underReplicated: [],
-    reassignments: [],
-  })
+      quorum: {
+        leader: status?.controllerId,
+        replicas: [
+          { nodeId: 1, lag: 0 },
+          { nodeId: 2, lag: 0 },
+          { nodeId: 3, lag: 0 },
+          { nodeId: 4, role: 'observer', lag: 0 },
+        ],
+      },
+      topics: 1,
+      partitions: 2,
+      leaderless: [],
+      underReplicated: [],
+      reassignments: [],
+    }),
+  )
   const { stdout } = await run('cluster', 'status')
   t.match(
     stdout,
@@ -137,7 +141,7 @@ t.test('reassign', async (t) => {
     { topic: 'moved', partition: 2, replicas: [4, 2], adding: [4], removing: [2], waitsFor: 'broker 4' },
   ]
   t.same(await json('cluster', 'reassign', '--list'), moving)
-  t.match((await json('cluster', 'status'))[0], { reassignments: moving })
+  t.match((await json('cluster', 'status'))[0], whole({ reassignments: moving }))
   t.match((await run('cluster', 'status')).stdout, /4 +down .*\n[\s\S]*reassignments in progress\n/)
   t.same(
     await json('cluster', 'reassign', '--cancel', '--topic', 'seen'),
@@ -218,11 +222,12 @@ t.test('kafkajs can reassign partitions', async (t) => {
 
 t.test('transfer-leadership', async (t) => {
   await newTopic('led', [[1, 2, 3], [1, 3], [1]])
-  t.match(await json('cluster', 'transfer-leadership', 'led', '0', '--to', '3'), [
-    { topic: 'led', partition: 0, from: Number, to: 3 },
-  ])
+  t.match(
+    await json('cluster', 'transfer-leadership', 'led', '0', '--to', '3'),
+    whole([{ topic: 'led', partition: 0, from: Number, to: 3 }]),
+  )
   const [first] = await partitionsOf('led')
-  t.match(first, { leader: 3, replicas: [3, 1, 2] }, 'the new leader is also preferred')
+  t.match(first, whole({ leader: 3, replicas: [3, 1, 2] }), 'the new leader is also preferred')
   t.match(
     (await run('cluster', 'transfer-leadership', 'led', '0', '--to', '3')).stdout,
     /the broker was the leader already/,
@@ -286,10 +291,11 @@ t.test('decommission', async (t) => {
   })
   t.match((await replicasOf('kept'))[2]?.includes(4), false, 'partitions with a leader have moved')
   await fourth.start()
-  t.match(await json('cluster', 'decommission', '4', '--concurrent-moves', '1'), [
-    { nodeId: 4, decommissioned: true },
-  ])
-  t.match(await fails('4'), [1, /broker 4 was already removed from this cluster/])
+  t.match(
+    await json('cluster', 'decommission', '4', '--concurrent-moves', '1'),
+    whole([{ nodeId: 4, decommissioned: true }]),
+  )
+  t.match(await fails('4'), whole([1, /broker 4 was already removed from this cluster/]))
   await fourth.stop()
   const places = await replicasOf('kept')
   t.notOk(places.flat().includes(4))
@@ -328,7 +334,7 @@ t.test('decommission', async (t) => {
   )
   const [status] = await json('cluster', 'status')
   const rows = staying.map((nodeId) => ({ nodeId }))
-  t.match(status, { brokers: rows, quorum: { replicas: rows }, leaderless: [] })
+  t.match(status, whole({ brokers: rows, quorum: { replicas: rows }, leaderless: [] }))
   t.equal(Array.isArray(status?.brokers) && status.brokers.length, 2)
   t.same(await valuesOf('kept'), ['0', '1', '2', '3'])
   t.same(await valuesOf('led'), ['0', '1', '2'])

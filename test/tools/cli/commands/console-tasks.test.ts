@@ -1,6 +1,7 @@
 // @slow starts the executable many times
 /** The tasks that the command line shares with the console. */
 import t from 'tap'
+import { whole } from '../../../support/whole.ts'
 import { clientFor, clusterFor } from '../../../testkit/embedded/fixture.ts'
 import { jsonLines, lograft } from '../executable.ts'
 
@@ -34,10 +35,13 @@ t.test('a topic is trimmed by offset and by time', async (t) => {
   t.match(await run('topic trim trimmed --before 4'), { code: 2, stderr: /ends at offset 3/ })
   t.match(await run('topic empty trimmed --partition 0 --partition 2'), { code: 2, stderr: /no partition 2/ })
   await run('topic trim trimmed --before 2 --partition 1')
-  t.match(await json(`topic trim trimmed --before @${now + 1}`), [
-    { from: 0, to: 1 },
-    { from: 2, to: 2 },
-  ])
+  t.match(
+    await json(`topic trim trimmed --before @${now + 1}`),
+    whole([
+      { from: 0, to: 1 },
+      { from: 2, to: 2 },
+    ]),
+  )
   t.strictSame(await startsOf('trimmed'), [1, 2])
 })
 
@@ -82,7 +86,7 @@ t.test('offsets are shifted', async (t) => {
   await fill('shifted')
   await admin.resetOffsets('billing', { topics: ['shifted'], to: 'end' })
   await run('group reset-offsets billing --shift-by -2')
-  t.match(await admin.committedOffsets('billing'), [{ offset: 1 }, { offset: 1 }])
+  t.match(await admin.committedOffsets('billing'), whole([{ offset: 1 }, { offset: 1 }]))
   t.match(await run('group reset-offsets billing'), { code: 2, stderr: /--to or --shift-by/ })
 })
 

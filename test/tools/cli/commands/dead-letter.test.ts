@@ -9,6 +9,7 @@ import { passwordOf, SecuredBrokers } from '../../../services/http/access/secure
 import { binaryContent, contentsOf, failureHeaders, sendAborted } from '../../../support/dead-letters.ts'
 import { kafkaJars } from '../../../support/java.ts'
 import { startKafka } from '../../../support/kafka.ts'
+import { whole } from '../../../support/whole.ts'
 import { commandsFor, lograft } from '../executable.ts'
 
 const cluster = await startCluster()
@@ -57,7 +58,7 @@ t.test("a consumer's dead letters are listed, and return byte for byte", async (
   const withError = Array(2).fill({
     deadLetter: { error: { className: 'RejectRecord', code: 'RECORD_REJECTED' } },
   })
-  t.match(await json('dead-letter', 'list', 'orders-failed', '--stack'), withError)
+  t.match(await json('dead-letter', 'list', 'orders-failed', '--stack'), whole(withError))
   t.notMatch(await json('dead-letter', 'list', 'orders-failed'), withError)
   t.strictSame(await json('dead-letter', 'replay', 'orders-failed', '--dry-run'), [
     { destination: 'orders', records: 2 },
@@ -126,11 +127,10 @@ async function workOffHeaderOnlyLetters(t: Test, address: string): Promise<void>
     .producer()
     .sendAll([0, 1, 2].map((offset) => ({ ...letter('work', 'rejected', { offset }), value: null })))
   await own.admin().deleteRecords([{ topic: 'work', partition: 0, before: 1 }])
-  t.match(await pending('--originals'), [
-    { deadLetter: { refusal: 'no longer has' } },
-    { value: 'b' },
-    { value: 'c' },
-  ])
+  t.match(
+    await pending('--originals'),
+    whole([{ deadLetter: { refusal: 'no longer has' } }, { value: 'b' }, { value: 'c' }]),
+  )
   t.equal((await replayWith('--record', '0:2')).code, 0)
   t.match((await replayWith('--dry-run', '--again')).stderr, 'repeats the replay of 1 record')
   t.match(await replayWith('--record', '0:2'), { code: 0, stdout: /^$/, stderr: 'leaves out 1 named record' })
@@ -178,10 +178,10 @@ t.test('a group stays at a rejected record, and sends none of those after it', a
     code: 1,
     stdout: '0:0 failed',
   })
-  t.match(await json('dead-letter', 'list', 'keyed-failed', '--resume-as', 'keyed'), [
-    { offset: 0, deadLetter: { topic: 'keyed' } },
-    { offset: 1 },
-  ])
+  t.match(
+    await json('dead-letter', 'list', 'keyed-failed', '--resume-as', 'keyed'),
+    whole([{ offset: 0, deadLetter: { topic: 'keyed' } }, { offset: 1 }]),
+  )
   t.strictSame(await valuesOf('plain'), [])
   await run('group', 'reset-offsets', 'keyed', '--topic', 'keyed-failed:0', '--to', '1')
   t.match(await attempt('keyed-failed', '--resume-as', 'keyed', '--overwrite'), {
@@ -258,5 +258,5 @@ t.test('a user who may write to no topic is told the missing right', async (t) =
     new AbortController().signal,
   ))
     outcomes.push(...batch)
-  t.match(outcomes, [{ state: 'failed', reason: 'needs Write on topic jobs' }])
+  t.match(outcomes, whole([{ state: 'failed', reason: 'needs Write on topic jobs' }]))
 })

@@ -6,6 +6,7 @@ import t, { type Test } from 'tap'
 import { Client } from '../../../../client/client.ts'
 import { freePort } from '../../../support/ports.ts'
 import { until } from '../../../support/until.ts'
+import { whole } from '../../../support/whole.ts'
 import { lograft, outcomeOf, start } from '../executable.ts'
 
 t.setTimeout(300_000)
@@ -58,7 +59,10 @@ t.test('a killed broker fails over and comes back, and the data outlasts the clu
   const [one, two] = ready.brokers
   const client = new Client({ bootstrap: ready.bootstrap.split(',') })
   t.teardown(() => client.close({ timeoutMs: 0 }))
-  t.match(await client.admin().createTopics([{ name: 'other' }]), [{ partitions: 2, replicationFactor: 3 }])
+  t.match(
+    await client.admin().createTopics([{ name: 'other' }]),
+    whole([{ partitions: 2, replicationFactor: 3 }]),
+  )
   t.match(await lograft(['dev', ...anyPorts, ...flags]), { code: 1, stderr: /in use/ })
 
   process.kill(one.pid, 'SIGKILL')

@@ -3,6 +3,7 @@
 import { randomUUID } from 'node:crypto'
 import t from 'tap'
 import { bootstrap } from '../../../support/process-cluster.ts'
+import { whole } from '../../../support/whole.ts'
 import { commandsFor, jsonLines, lograft } from '../executable.ts'
 
 const address = await bootstrap(t)
@@ -21,14 +22,17 @@ t.test('groups', async (t) => {
     '4\n5\n',
     'goes on where it stopped',
   )
-  t.match(await json('group', 'describe', group), [
-    {
-      group,
-      state: 'Empty',
-      members: [],
-      partitions: [{ topic, partition: 0, committed: 5, end: 7, lag: 2, memberId: null }],
-    },
-  ])
+  t.match(
+    await json('group', 'describe', group),
+    whole([
+      {
+        group,
+        state: 'Empty',
+        members: [],
+        partitions: [{ topic, partition: 0, committed: 5, end: 7, lag: 2, memberId: null }],
+      },
+    ]),
+  )
   t.match((await run('group', 'describe', group)).stdout, new RegExp(`${topic} +0 +5 +7 +2 +- +-\\n`))
   t.ok((await json('group', 'list')).some((row) => row.group === group && row.state === 'Empty'))
 
@@ -126,9 +130,10 @@ t.test('consumer groups and share groups', async (t) => {
   const consume = async (group: string, protocol: string, ...flags: string[]) =>
     (await run('consume', topic, '--group', group, '--group-protocol', protocol, ...flags)).stdout
   t.equal(await consume(stream, 'consumer', '--exit-at-end'), '1\n2\n3\n4\n5\n')
-  t.match(await json('group', 'describe', stream), [
-    { type: 'consumer', partitions: [{ committed: 5, lag: 0 }] },
-  ])
+  t.match(
+    await json('group', 'describe', stream),
+    whole([{ type: 'consumer', partitions: [{ committed: 5, lag: 0 }] }]),
+  )
   t.equal(await consume(queue, 'share', '--count', '2', '--from', '1'), '2\n3\n')
   t.equal(await consume(queue, 'share', '--count', '1'), '4\n')
   t.match(
@@ -140,7 +145,7 @@ t.test('consumer groups and share groups', async (t) => {
     [queue, stream].map((name) => listed.some(({ group }) => group === name)),
     [true, false],
   )
-  t.match(await json('group', 'reset-offsets', queue, '--to', 'beginning'), [{ from: 4, to: 0 }])
+  t.match(await json('group', 'reset-offsets', queue, '--to', 'beginning'), whole([{ from: 4, to: 0 }]))
   t.same(await json('group', 'delete-offsets', queue, topic), [{ group: queue, topic, deleted: true }])
   const mismatch = await lograft([
     'consume',

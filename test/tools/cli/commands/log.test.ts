@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import t from 'tap'
 import { rawBatch, recordsWith, varint } from '../../../records/raw-batch.ts'
 import { startBroker } from '../../../support/process-cluster.ts'
+import { whole } from '../../../support/whole.ts'
 import { commandsFor, jsonLines, lograft } from '../executable.ts'
 
 t.test('dump and verify', async (t) => {
@@ -26,11 +27,14 @@ t.test('dump and verify', async (t) => {
 
   for (const command of ['verify', 'dump']) {
     const empty = await lograft(['log', command, t.testdir()])
-    t.match([empty.code, empty.stderr], [1, /has no log segments: name a data directory/], command)
+    t.match([empty.code, empty.stderr], whole([1, /has no log segments: name a data directory/]), command)
   }
 
   const intact = await lograft(['log', 'verify', directory, '--json'])
-  t.match([intact.code, jsonLines(intact)], [0, [{ segments: 1, batches: 1, records: 2, findings: 0 }]])
+  t.match(
+    [intact.code, jsonLines(intact)],
+    whole([0, [{ segments: 1, batches: 1, records: 2, findings: 0 }]]),
+  )
 
   const segment = (await readdir(directory)).find((name) => name.endsWith('.log')) ?? ''
   const file = await open(join(directory, segment), 'r+')
@@ -64,7 +68,7 @@ t.test('after a kill, dump lists the records in the write-ahead log, or says tha
   })
 
   const crashed = await dump(`${directory}/.`)
-  t.match(jsonLines(crashed), [{ records: [{ value: 'a' }] }, { records: [{ value: 'b' }] }])
+  t.match(jsonLines(crashed), whole([{ records: [{ value: 'a' }] }, { records: [{ value: 'b' }] }]))
   t.equal(crashed.stderr, '')
   await broker.start()
   await broker.stop()
@@ -80,15 +84,17 @@ t.test('dump and verify name malformed batches, and continue after them', async 
   ]
   await writeFile(segment, Buffer.concat(batches))
   const dump = await lograft(['log', 'dump', segment, '--records', '--json'])
-  t.match(jsonLines(dump), [
-    { baseOffset: 0, problem: /500 bytes/ },
-    { baseOffset: 3 },
-    { records: { length: 3 } },
-  ])
-  t.match([dump.code, dump.stderr], [1, /1 segment with invalid bytes/])
-  t.match(jsonLines(await lograft(['log', 'verify', segment, '--json'])), [
-    { kind: 'unreadable', position: 0, detail: /record 1 of 3 is malformed/ },
-    { kind: 'unreadable', detail: /offsets of its records repeat/ },
-    { batches: 3, findings: 2 },
-  ])
+  t.match(
+    jsonLines(dump),
+    whole([{ baseOffset: 0, problem: /500 bytes/ }, { baseOffset: 3 }, { records: { length: 3 } }]),
+  )
+  t.match([dump.code, dump.stderr], whole([1, /1 segment with invalid bytes/]))
+  t.match(
+    jsonLines(await lograft(['log', 'verify', segment, '--json'])),
+    whole([
+      { kind: 'unreadable', position: 0, detail: /record 1 of 3 is malformed/ },
+      { kind: 'unreadable', detail: /offsets of its records repeat/ },
+      { batches: 3, findings: 2 },
+    ]),
+  )
 })

@@ -4,6 +4,7 @@ import t from 'tap'
 import { Client } from '../../../../client/client.ts'
 import { startProcessCluster } from '../../../support/process-cluster.ts'
 import { until } from '../../../support/until.ts'
+import { whole } from '../../../support/whole.ts'
 import { commandsFor } from '../executable.ts'
 
 t.test('the status says at once that the majority is lost', async (t) => {
@@ -22,5 +23,5 @@ t.test('the status says at once that the majority is lost', async (t) => {
   // On a busy machine the client warns that it is waiting.
   t.match(stderr, /^(lograft: warning: .*\n)*$/)
   t.match(stdout, /^NO CONTROLLER: the majority of the controllers cannot be reached/)
-  t.match(await json('cluster', 'status'), [{ controllerId: null, quorum: null }])
+  t.match(await json('cluster', 'status'), whole([{ controllerId: null, quorum: null }]))
 })

@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import t from 'tap'
 import { newDirectory } from '../../../support/directory.ts'
 import { bootstrap } from '../../../support/process-cluster.ts'
+import { whole } from '../../../support/whole.ts'
 import { commandsFor, lograft, outcomeOf, start } from '../executable.ts'
 
 const address = await bootstrap(t)
@@ -35,28 +36,34 @@ t.test('produce | consume', async (t) => {
     '--header',
     'from=file',
   )
-  t.match(sent, {
-    topic,
-    records: 2_000,
-    failed: 0,
-    partitions: [
-      { partition: 0, firstOffset: 0 },
-      { partition: 1, firstOffset: 0 },
-    ],
-  })
+  t.match(
+    sent,
+    whole({
+      topic,
+      records: 2_000,
+      failed: 0,
+      partitions: [
+        { partition: 0, firstOffset: 0 },
+        { partition: 1, firstOffset: 0 },
+      ],
+    }),
+  )
 
   const read = await run('consume', topic, '--exit-at-end', '--format', '%k:%v\\n')
   t.same(read.stdout.split('\n').slice(0, -1).sort(), [...lines].sort())
   const [first] = await json('consume', topic, '--count', '1', '--partition', '1')
-  t.match(first, {
-    topic,
-    partition: 1,
-    offset: 0,
-    timestamp: Number,
-    key: /^key-/,
-    value: /^value /,
-    headers: [{ name: 'from', value: 'file' }],
-  })
+  t.match(
+    first,
+    whole({
+      topic,
+      partition: 1,
+      offset: 0,
+      timestamp: Number,
+      key: /^key-/,
+      value: /^value /,
+      headers: [{ name: 'from', value: 'file' }],
+    }),
+  )
   const placed = await run(
     'consume',
     topic,
@@ -96,7 +103,7 @@ t.test('binary values', async (t) => {
   await once(child, 'close')
   t.same(Buffer.concat(chunks), bytes, 'unchanged')
   const rows = await json('consume', topic, '--exit-at-end')
-  t.match(rows, [{ valueBase64: 'AAH//g0=', key: null }, { valueBase64: 'wyg=' }, { value: '' }])
+  t.match(rows, whole([{ valueBase64: 'AAH//g0=', key: null }, { valueBase64: 'wyg=' }, { value: '' }]))
 })
 
 t.test('keys of a file from Windows', async (t) => {
@@ -166,7 +173,7 @@ t.test('exits', async (t) => {
     const [described] = await json('group', 'describe', group)
     t.match(
       described,
-      { state: 'Empty', partitions: [{ committed: 100_000 }] },
+      whole({ state: 'Empty', partitions: [{ committed: 100_000 }] }),
       'it left, and committed what it had printed',
     )
   })

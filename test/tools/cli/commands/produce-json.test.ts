@@ -6,6 +6,7 @@ import t from 'tap'
 import type { ConsumerRecord } from '../../../../client/base/record.ts'
 import { Client } from '../../../../client/client.ts'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
+import { whole } from '../../../support/whole.ts'
 import { commandsFor, jsonLines, lograft } from '../executable.ts'
 
 const cluster = await startCluster({ http: true })
@@ -118,7 +119,7 @@ t.test('produce restores what consume prints, byte for byte', async (t) => {
   await runWithInput(line, 'produce', 'edited', '--input', 'json', '--registry', url, '--repartition')
   t.has(
     await stored('edited'),
-    [{ value: hex(`${protobuf}000805`) }],
+    whole([{ value: hex(`${protobuf}000805`) }]),
     'edited JSON wins over the original bytes',
   )
 })
@@ -204,7 +205,7 @@ t.test('an id and its references are looked up in the context of the subject', a
   const { stdout } = await consumeJson('shop')
   t.match(stdout, '"value":"B","valueSchemaId":2,"headers"')
   await runWithInput(stdout, 'produce', 'shop-copy', ...fromJson)
-  t.has(await stored('shop-copy'), [{ value: hex('00000000020202') }])
+  t.has(await stored('shop-copy'), whole([{ value: hex('00000000020202') }]))
 })
 
 t.test('a schema that a header names decodes the value, which is copied without a prefix', async (t) => {

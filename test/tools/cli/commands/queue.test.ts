@@ -3,6 +3,7 @@
 import t from 'tap'
 import { createClient } from '../../../client/create-client.ts'
 import { bootstrap } from '../../../support/process-cluster.ts'
+import { whole } from '../../../support/whole.ts'
 import { commandsFor, lograft } from '../executable.ts'
 
 const address = await bootstrap(t)
@@ -47,7 +48,10 @@ t.test('a queue is listed, described and deleted as a whole', async (t) => {
     (await run('queue', 'describe', 'mails')).stdout,
     /attempts +3\n +backoff +1 min\n.*dlq\.mails.*READY.*\n +1 /s,
   )
-  t.match(await json('queue', 'describe', 'mails'), [{ queue: 'mails', attempts: 3, jobs: { ready: 1 } }])
+  t.match(
+    await json('queue', 'describe', 'mails'),
+    whole([{ queue: 'mails', attempts: 3, jobs: { ready: 1 } }]),
+  )
   t.match(await lograft(['group', 'delete', 'mails', '--bootstrap', address]), {
     code: 1,
     stderr: /'mails' is a queue.*run again/,

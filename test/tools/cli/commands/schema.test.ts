@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import t from 'tap'
+import { whole } from '../../../support/whole.ts'
 import { clusterFor } from '../../../testkit/embedded/fixture.ts'
 import { jsonLines, lograft } from '../executable.ts'
 
@@ -31,12 +32,12 @@ t.test('the life of a subject', async (t) => {
   t.match(await run(`register ${subject} -`, order()), { code: 0, stdout: /version 2 .* id 2/ })
   t.equal((await run(`get ${subject} 1`)).stdout, `${order(id)}\n`)
   t.match((await run('list')).stdout, /^SUBJECT +VERSION +ID +TYPE\n\S+ +2 +2 +AVRO\n$/)
-  t.match(await json(`delete ${subject} latest`), [{ versions: [2] }])
+  t.match(await json(`delete ${subject} latest`), whole([{ versions: [2] }]))
   t.match(await run(`delete ${subject} latest --permanent`), { code: 2, stderr: /number of the version/ })
-  t.match(await json(`delete ${subject} 2 --permanent`), [{ versions: [2], permanent: true }])
+  t.match(await json(`delete ${subject} 2 --permanent`), whole([{ versions: [2], permanent: true }]))
   t.match(await run(`delete ${subject}`), { code: 0, stdout: /deleted \(1 version\)/ })
   t.strictSame(await json(`list ${subject} --deleted`), [{ subject, version: 1, id: 1, schemaType: 'AVRO' }])
-  t.match(await json(`delete ${subject} --permanent`), [{ versions: [1] }])
+  t.match(await json(`delete ${subject} --permanent`), whole([{ versions: [1] }]))
   t.match(await run(`delete ${subject} --permanent`), { code: 1, stderr: /not found/ })
 })
 
@@ -49,14 +50,15 @@ t.test('types, references and bad input', async (t) => {
   const { run, json } = commandFor((await clusterFor(t, { http: true })).brokers[0]?.http, cwd)
   await run('register money money.proto')
   await run('register paid paid.proto --reference money.proto=money')
-  t.match(await json('get --id 2'), [
-    { schemaType: 'PROTOBUF', references: [{ name: 'money.proto', subject: 'money', version: 1 }] },
-  ])
+  t.match(
+    await json('get --id 2'),
+    whole([{ schemaType: 'PROTOBUF', references: [{ name: 'money.proto', subject: 'money', version: 1 }] }]),
+  )
   t.match(await run('delete money'), { code: 1, stderr: /references exist/ })
   t.match(await run('register text text.json'), { code: 2, stderr: /pass --type/ })
   await run('register text text.json --type json')
-  t.match(await json('get text'), [{ schemaType: 'JSON' }])
-  t.match(await json('delete text 1 --permanent'), [{ versions: [1], permanent: true }])
+  t.match(await json('get text'), whole([{ schemaType: 'JSON' }]))
+  t.match(await json('delete text 1 --permanent'), whole([{ versions: [1], permanent: true }]))
   t.match(await run('register text gone.json'), { code: 2, stderr: /gone.json/ })
   t.match(await run('get text --id 1'), { code: 2, stderr: /either/ })
 })
@@ -98,7 +100,7 @@ t.test('a registry that responds with the id alone, and compares with one versio
   const { json } = commandFor(`http://127.0.0.1:${(server.address() as AddressInfo).port}`)
   t.strictSame(await json('register a -', '"int"'), [{ subject: 'a', version: 3, id: 7 }])
   t.strictSame(await json('check a -', '"int"'), [{ subject: 'a', compatible: false, messages: [] }])
-  t.match(await json('check new -', '"int"'), [{ compatible: true }])
+  t.match(await json('check new -', '"int"'), whole([{ compatible: true }]))
 })
 
 t.test('a level for a subject without versions gets a warning', async (t) => {

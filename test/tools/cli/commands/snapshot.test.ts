@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { Client } from '../../../../client/client.ts'
 import { startBroker } from '../../../support/process-cluster.ts'
+import { whole } from '../../../support/whole.ts'
 import { commandsFor, jsonLines, lograft } from '../executable.ts'
 
 const { bootstrap } = await startBroker(t)
@@ -15,7 +16,7 @@ const state = join(directory, 'state')
 const restored = join(directory, 'restored')
 const fails = async (t: Test, code: number, message: RegExp, ...words: string[]) => {
   const outcome = await lograft([...words, '--bootstrap', bootstrap])
-  t.match([outcome.code, outcome.stderr], [code, message], words.join(' '))
+  t.match([outcome.code, outcome.stderr], whole([code, message]), words.join(' '))
 }
 
 await run('topic', 'create', 'carts', '--partitions', '1', '--config', 'cleanup.policy=snapshot')
@@ -30,12 +31,12 @@ t.test('save, list and restore', async (t) => {
     'snapshot of carts-0 at offset 2, 2000000 bytes, saved\n',
   )
   const row = { topic: 'carts', partition: 0, offset: 2, sizeBytes: 2_000_000, savedAt: /^20\d\d-.*Z$/ }
-  t.match(await json('snapshot', 'list', 'carts'), [row])
+  t.match(await json('snapshot', 'list', 'carts'), whole([row]))
   t.match(
     (await run('snapshot', 'list', 'carts')).stdout,
     /^PARTITION +OFFSET +BYTES +SAVED\n0 +2 +2000000 +20/,
   )
-  t.match(await json('snapshot', 'restore', ...place, '--file', restored), [row])
+  t.match(await json('snapshot', 'restore', ...place, '--file', restored), whole([row]))
   t.ok(readFileSync(restored).equals(readFileSync(state)))
 
   t.match(
@@ -147,10 +148,13 @@ t.test("a table's names and keys can be read, and a name can be retired", async 
     await table.update('zoë', () => ['booked'])
   }
   t.match((await run('snapshot', 'list', 'seats')).stdout, /NAME +VERSION\n.* counts +1\n.* counts +2\n/)
-  t.match(await json('snapshot', 'get', 'seats', 'zoë'), [
-    { version: 1, state: 1 },
-    { version: 2, state: 4 },
-  ])
+  t.match(
+    await json('snapshot', 'get', 'seats', 'zoë'),
+    whole([
+      { version: 1, state: 1 },
+      { version: 2, state: 4 },
+    ]),
+  )
   t.match(
     (await run('topic', 'retention', 'seats')).stdout,
     /counts\/1 holds the log from offset 0, retired after 168 h/,
@@ -168,7 +172,7 @@ t.test("a table's names and keys can be read, and a name can be retired", async 
     'counts',
   )
   await run('snapshot', 'retire', 'seats', '--name', 'counts/2')
-  t.match(await client.snapshots.series('seats'), [{ version: 1 }])
+  t.match(await client.snapshots.series('seats'), whole([{ version: 1 }]))
   await fails(t, 1, /pass --name with one of counts\/1/, 'snapshot', 'discard', 'seats', '-p', '0')
   await client.snapshots.save({ topic: 'seats', partition: 0, offset: 2, name: 'counts', content: 'junk' })
   await fails(t, 1, /counts\/1 of seats-0 was not saved by a table/, 'snapshot', 'get', 'seats', 'zoë')

@@ -12,6 +12,7 @@ import t, { type Test } from 'tap'
 import { Client } from '../../../../client/client.ts'
 import { newDirectory } from '../../../support/directory.ts'
 import { freePorts } from '../../../support/ports.ts'
+import { whole } from '../../../support/whole.ts'
 import { executable, lograft, type Outcome, outcomeOf, start } from '../executable.ts'
 
 async function directoryFor(t: Test): Promise<string> {
@@ -291,7 +292,7 @@ t.test('two controllers, and a single broker with a replication factor of 3, get
   for (const { child } of started) child.kill('SIGTERM')
   const even = { stderr: /has 2 controllers \(1, 2\) and needs 2 of them/ }
   const few = { stderr: /default.replication.factor is 3, but the cluster has only 1 broker,/ }
-  t.match(await Promise.all(started.map(({ outcome }) => outcome)), [even, even, few])
+  t.match(await Promise.all(started.map(({ outcome }) => outcome)), whole([even, even, few]))
 })
 
 t.test('a broker that cannot start exits with 1 and names the reason', async (t) => {

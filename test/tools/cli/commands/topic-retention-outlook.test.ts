@@ -5,6 +5,7 @@ import { Client } from '../../../../client/client.ts'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
 import { send } from '../../../services/http/send.ts'
 import { until } from '../../../support/until.ts'
+import { whole } from '../../../support/whole.ts'
 import { commandsFor } from '../executable.ts'
 
 const cluster = await startCluster({ http: true })
@@ -66,9 +67,10 @@ t.test('the log start, the snapshots and a pinned group are shown', async (t) =>
     (await run('topic', 'retention', 'ledger')).stdout,
     / 1-3 .*\n {2}partition 0: log start 1; oldest record .* old; 1 snapshot, at offset 2; held back by pinned group/,
   )
-  t.match((await send(url, 'GET', '/api/topics/ledger/retention')).body, [
-    { logStart: 1, snapshots: [{ offset: 2 }], outlook: { heldBy: 'pinned group' } },
-  ])
+  t.match(
+    (await send(url, 'GET', '/api/topics/ledger/retention')).body,
+    whole([{ logStart: 1, snapshots: [{ offset: 2 }], outlook: { heldBy: 'pinned group' } }]),
+  )
   t.match(
     (await run('topic', 'retention', 'ledger', '--set', 'lograft.snapshot.pin.groups=')).stderr,
     /group audit would lose 1 unread record/,
@@ -127,18 +129,27 @@ t.test('a preview warns of unread records, waiting jobs and delayed jobs', async
     delayed,
     'share group workers would lose up to 1 waiting job',
   ])
-  t.match(await warnings('retention.ms=150min'), [
-    /^this would delete 3 records in the next 2\d min$/,
-    'group billing would lose 2 unread records unless it catches up in time',
-    delayed,
-    'share group workers would lose up to 1 waiting job unless it catches up in time',
-  ])
-  t.match(await warnings('cleanup.policy=compact'), [/^compaction would remove every record whose key/])
+  t.match(
+    await warnings('retention.ms=150min'),
+    whole([
+      /^this would delete 3 records in the next 2\d min$/,
+      'group billing would lose 2 unread records unless it catches up in time',
+      delayed,
+      'share group workers would lose up to 1 waiting job unless it catches up in time',
+    ]),
+  )
+  t.match(
+    await warnings('cleanup.policy=compact'),
+    whole([/^compaction would remove every record whose key/]),
+  )
   t.strictSame(await warnings('retention.ms=1d'), [delayed])
   t.strictSame(await warnings('retention.ms=30d'), [])
-  t.match((await send(url, 'GET', '/api/topics/jobs/timeline?set=retention.ms=1d')).body, {
-    delayedJobs: [{ groupId: 'workers', jobs: 1 }],
-  })
+  t.match(
+    (await send(url, 'GET', '/api/topics/jobs/timeline?set=retention.ms=1d')).body,
+    whole({
+      delayedJobs: [{ groupId: 'workers', jobs: 1 }],
+    }),
+  )
 })
 
 t.test('a limit on a topic with snapshots is previewed, or reported as having no effect', async (t) => {
@@ -156,7 +167,7 @@ t.test('a limit on a topic with snapshots is previewed, or reported as having no
   t.match(altered.stderr, /retention.bytes=1073741824 has no effect/)
   t.match((await run('topic', 'retention', 'events')).stderr, /retention.bytes=1073741824 has no effect/)
   const timeline = await send(url, 'GET', '/api/topics/events/timeline')
-  t.match(timeline.body, { warnings: [/has no effect/] })
+  t.match(timeline.body, whole({ warnings: [/has no effect/] }))
   await write('events', '1', '2', '3')
   await client.snapshots.save({ topic: 'events', partition: 0, offset: 1, content: '1' })
   const preview = (...sets: string[]) =>
@@ -206,7 +217,10 @@ t.test('a group that retention has overtaken is told what it has lost', async (t
   await admin.resetOffsets('accounting', { topics: ['invoices'], to: 1 })
   await admin.deleteRecords([{ topic: 'invoices', partition: 0, before: 2 }])
   const { stdout, stderr } = await run('group', 'describe', 'accounting', '--json')
-  t.match(JSON.parse(stdout).partitions, [{ lag: 4, overtaken: { logStart: 2, deleted: 1, retained: 3 } }])
+  t.match(
+    JSON.parse(stdout).partitions,
+    whole([{ lag: 4, overtaken: { logStart: 2, deleted: 1, retained: 3 } }]),
+  )
   t.match(stderr, /includes 1 deleted record, which the group has not read\n$/)
   await admin.resetOffsets('accounting', { to: 'beginning' })
   t.equal((await run('group', 'describe', 'accounting')).stderr, '')

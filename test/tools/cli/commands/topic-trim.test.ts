@@ -1,5 +1,6 @@
 import t from 'tap'
 import { runTopicTrim } from '../../../../src/tools/cli/commands/topic-trim.ts'
+import { whole } from '../../../support/whole.ts'
 import { clientFor, clusterFor } from '../../../testkit/embedded/fixture.ts'
 
 t.test('a snapshot topic keeps its records when its policy may not be read', async (t) => {
@@ -20,7 +21,10 @@ t.test('a snapshot topic keeps its records when its policy may not be read', asy
     runTopicTrim('state', 'end', { bootstrap: cluster.bootstrap.join(), yes: true }),
     /no records .* were deleted: .*DescribeConfigs/,
   )
-  t.match(await admin.listOffsets([{ topic: 'state', partition: 0, at: 'beginning' }]), [{ offset: 0 }])
+  t.match(
+    await admin.listOffsets([{ topic: 'state', partition: 0, at: 'beginning' }]),
+    whole([{ offset: 0 }]),
+  )
 })
 
 t.test('a trim also deletes the records that retention spares for a listed offset', async (t) => {
@@ -30,7 +34,7 @@ t.test('a trim also deletes the records that retention spares for a listed offse
   await client.admin().listOffsets([{ ...orders, at: 'beginning' }])
   const producer = client.producer({ compression: 'none' })
   for (const letter of 'xy') await producer.send({ topic: 'orders', value: letter.repeat(5000) })
-  t.match(await client.admin().describeRetention([orders]), [{ logStart: 0 }])
+  t.match(await client.admin().describeRetention([orders]), whole([{ logStart: 0 }]))
   await runTopicTrim('orders', 1, { bootstrap: cluster.bootstrap.join(), yes: true })
-  t.match(await client.admin().describeRetention([orders]), [{ logStart: 1 }])
+  t.match(await client.admin().describeRetention([orders]), whole([{ logStart: 1 }]))
 })

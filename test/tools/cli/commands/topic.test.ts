@@ -3,6 +3,7 @@
 import { randomUUID } from 'node:crypto'
 import t from 'tap'
 import { bootstrap } from '../../../support/process-cluster.ts'
+import { whole } from '../../../support/whole.ts'
 import { commandsFor, jsonLines, lograft } from '../executable.ts'
 
 const address = await bootstrap(t)
@@ -60,20 +61,23 @@ t.test('topic', async (t) => {
   )
   await run('topic', 'alter', topic, '--delete-config', 'retention.ms')
   const [description] = await json('topic', 'describe', topic)
-  t.match(description, {
-    topic,
-    partitions: 4,
-    configs: { 'segment.bytes': '1048576' },
-    details: [0, 1, 2, 3].map((partition) => ({
-      partition,
-      leader: Number,
-      leaderEpoch: Number,
-      replicas: [Number],
-      inSync: [Number],
-      start: 0,
-      end: 0,
-    })),
-  })
+  t.match(
+    description,
+    whole({
+      topic,
+      partitions: 4,
+      configs: { 'segment.bytes': '1048576' },
+      details: [0, 1, 2, 3].map((partition) => ({
+        partition,
+        leader: Number,
+        leaderEpoch: Number,
+        replicas: [Number],
+        inSync: [Number],
+        start: 0,
+        end: 0,
+      })),
+    }),
+  )
   t.notMatch(description?.configs, { 'retention.ms': String })
   const misspelt = await lograft([
     ...['topic', 'alter', topic, '--delete-config', 'segment.byte'],
@@ -104,12 +108,15 @@ t.test('topic retention', async (t) => {
     t.match(other, { code: 1, stderr: /DescribeRetention/ })
     return
   }
-  t.match(await json('topic', 'retention', topic), [
-    {
-      ...{ topic, partition: 0, logStart: 0, highWatermark: 2 },
-      segments: [{ baseOffset: 0, endOffset: 2, rule: null, heldBy: null, bytesLeft: null }],
-    },
-  ])
+  t.match(
+    await json('topic', 'retention', topic),
+    whole([
+      {
+        ...{ topic, partition: 0, logStart: 0, highWatermark: 2 },
+        segments: [{ baseOffset: 0, endOffset: 2, rule: null, heldBy: null, bytesLeft: null }],
+      },
+    ]),
+  )
   t.match(
     (await run('topic', 'retention', topic)).stdout,
     new RegExp(

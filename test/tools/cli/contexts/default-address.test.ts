@@ -2,6 +2,7 @@
 import { spawn, spawnSync } from 'node:child_process'
 import t, { type Test } from 'tap'
 import { environment } from '../../../support/processes.ts'
+import { whole } from '../../../support/whole.ts'
 import { outcomeOf } from '../executable.ts'
 import { lograftLine } from '../pseudo-terminal.ts'
 
@@ -43,17 +44,20 @@ t.test('commands find the registry of the cluster at the default address', { ski
     lograft context create other -b localhost:7000 --use >/dev/null 2>&1
     lograft schema delete other-value`,
   )
-  t.match(lines, [
-    'version 1',
-    /^42$/,
-    /^42$/,
-    'schemas need --registry URL',
-    'exit 2',
-    'lograft: using http://127.0.0.1:8081 (the registry of KAFKA_BROKERS)',
-    'version 1',
-    'nothing was changed: KAFKA_BROKERS names localhost:9092, but context other',
-    'exit 2',
-  ])
+  t.match(
+    lines,
+    whole([
+      'version 1',
+      /^42$/,
+      /^42$/,
+      'schemas need --registry URL',
+      'exit 2',
+      'lograft: using http://127.0.0.1:8081 (the registry of KAFKA_BROKERS)',
+      'version 1',
+      'nothing was changed: KAFKA_BROKERS names localhost:9092, but context other',
+      'exit 2',
+    ]),
+  )
 })
 
 t.test('the default registry is not used if it belongs to a different cluster', { skip }, async (t) => {
@@ -67,7 +71,7 @@ t.test('the default registry is not used if it belongs to a different cluster', 
     echo '"long"' | lograft schema register orders-value -`,
   )
   const refusal = [/8081 belongs to a different cluster: schemas need --registry URL/, 'exit 2']
-  t.match(lines, [...refusal, ...refusal, ...refusal])
+  t.match(lines, whole([...refusal, ...refusal, ...refusal]))
 })
 
 t.test('without a default registry, only a command that needs a schema fails', { skip }, async (t) => {
@@ -79,5 +83,8 @@ t.test('without a default registry, only a command that needs a schema fails', {
     lograft consume orders --exit-at-end
     lograft consume orders --exit-at-end --decode`,
   )
-  t.match(lines, [/^plain$/, /no registry of this cluster .*8081.*: schemas need --registry URL/, 'exit 2'])
+  t.match(
+    lines,
+    whole([/^plain$/, /no registry of this cluster .*8081.*: schemas need --registry URL/, 'exit 2']),
+  )
 })

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import t from 'tap'
 import { brokerOptions } from '../../../../src/tools/cli/start-options.ts'
 import { temporaryDirectory } from '../../../security/tls/fixture.ts'
+import { whole } from '../../../support/whole.ts'
 import type { Variables } from './compose-files.ts'
 import { containerOptions, type Mounts } from './container.ts'
 
@@ -72,7 +73,7 @@ t.test('log.dirs of a file applies, unless the data are in the default directory
     for (const name of ['log.dirs', 'log.dir'])
       t.match(withFile([`${name}=/own`], {}, mounts).dataDir, /own$/)
     const used = withFile(['log.dirs=/own'], {}, { ...mounts, [`${directory}/identity.json`]: '{}' })
-    t.match(used, { dataDir: /data$/, warnings: [/holds this broker's data/] }, directory)
+    t.match(used, whole({ dataDir: /data$/, warnings: [/holds this broker's data/] }), directory)
   }
 })
 

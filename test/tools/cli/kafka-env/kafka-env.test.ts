@@ -1,6 +1,7 @@
 /** What becomes of each variable of Kafka's images: a setting, a refusal or a warning. */
 import t from 'tap'
 import { brokerOptions } from '../../../../src/tools/cli/start-options.ts'
+import { whole } from '../../../support/whole.ts'
 import { apache, bitnami, confluent, type Variables } from './compose-files.ts'
 import { containerOptions } from './container.ts'
 
@@ -15,9 +16,10 @@ t.test('the variables need the flag, and get a warning without it', async (t) =>
   }
   const unread = brokerOptions({}, variables)
   t.equal(unread.settings.get('log.retention.ms'), 604_800_000)
-  t.match(unread.warnings, [
-    /^KAFKA_LOG_RETENTION_HOURS, KAFKA_SSL_KEY_PASSWORD have no effect: start with --kafka-env/,
-  ])
+  t.match(
+    unread.warnings,
+    whole([/^KAFKA_LOG_RETENTION_HOURS, KAFKA_SSL_KEY_PASSWORD have no effect: start with --kafka-env/]),
+  )
   t.equal(brokerOptions({ kafkaEnv: true }, variables).settings.get('log.retention.ms'), -1)
   t.strictSame(
     brokerOptions({}, { LOGRAFT_KAFKA_ENV: 'false', LOGRAFT_PORT: 'tcp://10.0.0.7:9092' }).warnings,
@@ -87,7 +89,7 @@ t.test('precedence: lograft variables, a mounted file, Kafka variables, flags', 
     [2, 3, 4, 5],
   )
   t.match(warningsOf(both), /KAFKA_NUM_PARTITIONS has no effect, because KAFKA_CFG_NUM_PARTITIONS/)
-  t.match(containerOptions({}, mounts).warnings, [/server\.properties: foo\.bar has no effect/])
+  t.match(containerOptions({}, mounts).warnings, whole([/server\.properties: foo\.bar has no effect/]))
   t.match(containerOptions({ LOGRAFT_NODE_ID: '1', KAFKA_BROKER_ID: '5', KAFKA_LOG_DIR: '/logs' }), {
     nodeId: 5,
     dataDir: /logs$/,

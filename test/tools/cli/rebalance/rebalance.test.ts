@@ -10,6 +10,7 @@ import {
   rebalance,
 } from '../../../../src/tools/cli/rebalance/rebalance.ts'
 import { SimulatedCluster } from '../../../support/simulated-cluster.ts'
+import { whole } from '../../../support/whole.ts'
 
 const topic = 'orders'
 const throttle = 50_000
@@ -177,7 +178,7 @@ t.test('the replicas of a dead broker are restored from the others', (t) =>
       await cluster.pass(4000)
       await scene.rebalance({ exclude: [2, 9], throttle })
       t.strictSame([await scene.loads(), await scene.leftovers()], ['6/2 0/0 6/2 6/2', []])
-      t.match(scene.warnings, [/--exclude 9 has no effect/])
+      t.match(scene.warnings, whole([/--exclude 9 has no effect/]))
       t.equal((await cluster.consume(topic)).length, 3)
     })
   }),
@@ -203,7 +204,7 @@ t.test('a topic that is created again meanwhile is skipped', (t) =>
       await scene.admin.deleteTopics([topic])
       await scene.admin.createTopics([{ name: topic, partitions: 6, replicationFactor: 1 }])
     })
-    t.match(scene.warnings, [/skipped partitions of deleted topics: orders-/])
+    t.match(scene.warnings, whole([/skipped partitions of deleted topics: orders-/]))
     t.strictSame([await scene.loads(), await scene.leftovers()], ['2/2 2/2 2/2', []])
   }),
 )
@@ -230,7 +231,7 @@ t.test('a rebalance waits for the topics that grow, and leaves them three replic
       await cluster.start(2, 3)
       const scene = new Scene(cluster, client)
       await scene.rebalance()
-      t.match(scene.warnings, [/raising 1 topic to three replicas/])
+      t.match(scene.warnings, whole([/raising 1 topic to three replicas/]))
       t.equal(await scene.loads(), '6/2 6/2 6/2')
     })
   }),

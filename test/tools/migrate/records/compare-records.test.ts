@@ -5,6 +5,7 @@ import { BatchBuilder } from '../../../../src/records/records.ts'
 import { LogClient } from '../../../../src/tools/migrate/records/log-client.ts'
 import { stampOrigin, topicHashOf } from '../../../../src/tools/migrate/records/origin.ts'
 import { until } from '../../../support/until.ts'
+import { whole } from '../../../support/whole.ts'
 import { compacted, compare, copierFor, copy, expectSame, first, startSides } from './fixture.ts'
 
 t.test('compacted logs agree although either has superseded records or tombstones', async (t) => {
@@ -73,7 +74,7 @@ t.test('a tombstone that the source has removed before the copy saw it stops eve
     problem: { kind: 'missed-tombstone', message: /at offset 0/ },
     targetEnd: 2,
   }
-  t.match([await copy(sides), await copy(sides)], [[stopped], [stopped]])
+  t.match([await copy(sides), await copy(sides)], whole([[stopped], [stopped]]))
   t.strictSame(
     [await compare(sides, 'ends'), await compare(sides, 'contents')],
     [['behind'], ['missed-tombstone']],
@@ -100,7 +101,7 @@ t.test('a tombstone that the source removes during the copy is found at the end'
   await until('an attempt has begun after the compaction', () => copier.progress()[0]?.sourceEnd === 8)
   sides.to.faults.clear()
   await copier.finished()
-  t.match(copier.progress(), [{ problem: { kind: 'missed-tombstone' }, targetEnd: 8 }])
+  t.match(copier.progress(), whole([{ problem: { kind: 'missed-tombstone' }, targetEnd: 8 }]))
 })
 
 t.test('only the comparison of contents finds a difference before the last batch', async (t) => {
@@ -134,9 +135,10 @@ t.test('only the comparison of contents finds a difference before the last batch
       for (const one of batches) stampOrigin(one, topicHashOf(topicId))
       await sides.target.import([...batches], 2)
       t.strictSame(await compare(sides, 'ends'), [null])
-      t.match(await copierFor(sides).compare([first], 'contents'), [
-        { problem: { kind: 'different-records', message } },
-      ])
+      t.match(
+        await copierFor(sides).compare([first], 'contents'),
+        whole([{ problem: { kind: 'different-records', message } }]),
+      )
     }
   }
 })

@@ -4,6 +4,7 @@ import { DescribeProducers } from '../../../../src/protocol/apis/describe-produc
 import { codecOf, timestampType } from '../../../../src/records/batch.ts'
 import { codecs } from '../../../../src/records/codecs.ts'
 import { until } from '../../../support/until.ts'
+import { whole } from '../../../support/whole.ts'
 import {
   compacted,
   compare,
@@ -39,14 +40,14 @@ t.test("records of every codec keep all their fields, whatever the target's rule
     { 'message.timestamp.type': 'LogAppendTime' },
   )
   await sides.source.send(['stamped', 'by the source'])
-  t.match(await copy(sides), [{ state: 'caught-up', problem: null, targetEnd: 13, copiedRecords: 13 }])
+  t.match(await copy(sides), whole([{ state: 'caught-up', problem: null, targetEnd: 13, copiedRecords: 13 }]))
   await expectSame(t, sides)
   const log = await sides.target.open()
   const stored: string[] = []
   for await (const bytes of log.client.batches(log, 0, log.end, 1000))
     stored.push(`${codecOf(bytes, 0)} ${timestampType(bytes, 0)}`)
   t.strictSame(stored, [...[...codecs, 'none'].map((codec) => `${codec} CreateTime`), 'none LogAppendTime'])
-  t.match(await copy(sides), [{ state: 'caught-up', copiedRecords: 0 }], 'a second run copies nothing')
+  t.match(await copy(sides), whole([{ state: 'caught-up', copiedRecords: 0 }]), 'a second run copies nothing')
 })
 
 t.test(
@@ -92,7 +93,7 @@ t.test('a log may start far above 2^32 and inside a batch, or have no records', 
   ])
   t.match(
     await copy(sides, partitionsOf(3)),
-    [2, 0, 0].map((copiedRecords) => ({ copiedRecords, expiredOffsets: 0 })),
+    whole([2, 0, 0].map((copiedRecords) => ({ copiedRecords, expiredOffsets: 0 }))),
   )
   await expectSame(t, sides, partitionsOf(3))
   await sides.to.brokers[0]?.kill()
@@ -108,12 +109,12 @@ t.test(
     await copy(sides)
     await sides.source.send(['c', 'd', 'e'])
     await sides.source.admin.deleteRecords([{ ...first, before: 1 }])
-    t.match(await copy(sides), [{ expiredOffsets: 0 }])
+    t.match(await copy(sides), whole([{ expiredOffsets: 0 }]))
     await sides.source.admin.deleteRecords([{ ...first, before: 3 }])
     t.strictSame(await compare(sides, 'ends'), ['behind'])
     await sides.source.send(['f', 'g', 'h'])
     await sides.source.admin.deleteRecords([{ ...first, before: 7 }])
-    t.match(await copy(sides), [{ state: 'caught-up', expiredOffsets: 2, copiedRecords: 1 }])
+    t.match(await copy(sides), whole([{ state: 'caught-up', expiredOffsets: 2, copiedRecords: 1 }]))
     await expectSame(t, sides)
   },
 )
@@ -130,7 +131,10 @@ t.test('an open transaction is named, and its records are copied after the commi
   })
   impatient.add([first])
   await impatient.finished()
-  t.match(impatient.progress(), [{ state: 'stopped', problem: { kind: 'open-transaction' }, targetEnd: 1 }])
+  t.match(
+    impatient.progress(),
+    whole([{ state: 'stopped', problem: { kind: 'open-transaction' }, targetEnd: 1 }]),
+  )
   t.strictSame(await compare(sides, 'ends'), ['open-transaction'])
   const patient = copierFor(sides)
   patient.add([first])
@@ -181,12 +185,15 @@ t.test('a partition that cannot be read or written stops no other', async (t) =>
     error: 'CORRUPT_MESSAGE',
     times: Infinity,
   })
-  t.match(await copy(sides, partitionsOf(4)), [
-    { state: 'caught-up', targetEnd: 1 },
-    { state: 'stopped', problem: { kind: 'failed', message: /CORRUPT_MESSAGE/ } },
-    { state: 'caught-up', targetEnd: 1 },
-    { state: 'stopped', problem: { kind: 'failed', message: /no such partition/ } },
-  ])
+  t.match(
+    await copy(sides, partitionsOf(4)),
+    whole([
+      { state: 'caught-up', targetEnd: 1 },
+      { state: 'stopped', problem: { kind: 'failed', message: /CORRUPT_MESSAGE/ } },
+      { state: 'caught-up', targetEnd: 1 },
+      { state: 'stopped', problem: { kind: 'failed', message: /no such partition/ } },
+    ]),
+  )
 })
 
 t.test('a full disk delays the copy', async (t) => {

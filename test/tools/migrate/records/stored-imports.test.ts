@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
 import { newDirectory } from '../../../support/directory.ts'
+import { whole } from '../../../support/whole.ts'
 import { clusterFor } from '../../../testkit/embedded/fixture.ts'
 import { lograft } from '../../cli/executable.ts'
 import { copy, expectSame, Side, topic } from './fixture.ts'
@@ -30,6 +31,6 @@ t.test('a copy continues into a target that was restored from a backup', async (
   const sides = { source, target: new Side(t, restored.bootstrap) }
   await expectSame(t, sides)
   await source.send(['d=1'])
-  t.match(await copy(sides), [{ copiedRecords: 1 }])
+  t.match(await copy(sides), whole([{ copiedRecords: 1 }]))
   await expectSame(t, sides)
 })

@@ -1,11 +1,12 @@
 // @slow
 import t, { type Test } from 'tap'
+import { whole } from '../../../support/whole.ts'
 import { compacted, compare, copy, expectSame, first, type Sides, startSides, topic } from './fixture.ts'
 
 /** Expects that both a copy and a comparison report the problem, and that the target is unchanged. */
 async function expectRefusal(t: Test, sides: Sides, kind: string, message = /./) {
   const before = [await sides.target.read(), await sides.target.range()]
-  t.match(await copy(sides), [{ state: 'stopped', problem: { kind, message } }])
+  t.match(await copy(sides), whole([{ state: 'stopped', problem: { kind, message } }]))
   t.strictSame(await compare(sides, 'ends'), [kind])
   t.strictSame([await sides.target.read(), await sides.target.range()], before)
 }
@@ -44,7 +45,7 @@ t.test("records that the target's retention has deleted first are not missing", 
   await copy(sides)
   await sides.to.clock.advance('2h')
   await sides.source.send(['new'])
-  t.match(await copy(sides), [{ state: 'caught-up' }])
+  t.match(await copy(sides), whole([{ state: 'caught-up' }]))
   t.strictSame([await sides.target.offsets(), await compare(sides, 'contents')], [[1], [null]])
 })
 
@@ -101,7 +102,7 @@ t.test('a copy continues after its last record was compacted, and after a long g
   await source.send(['b=2'])
   await sides.from.clock.advance('2m')
   t.strictSame(await source.offsets(), [0, 2 ** 34])
-  t.match(await copy(sides), [{ state: 'caught-up', copiedRecords: 1 }])
+  t.match(await copy(sides), whole([{ state: 'caught-up', copiedRecords: 1 }]))
   await sides.to.clock.advance('2m')
   await expectSame(t, sides)
 })
