@@ -1,15 +1,18 @@
-/** Finds the partitions in which a read from a time may lack records. */
+/** Finds the partitions in which a read from a timestamp may be incomplete, because old records were deleted. */
 import type { TopicPartition } from '../base/partition.ts'
 import type { Admin } from './admin.ts'
 
-/** The first record of a log that has lost its start. */
+/** The oldest remaining record of a partition whose earlier records were deleted. */
 export interface LateStart extends TopicPartition {
   readonly offset: number
-  /** null if no record is left. */
+  /** The record's timestamp, or null if the partition has no record left. */
   readonly timestamp: number | null
 }
 
-/** The timestamps of deleted records are unknown, so any log that has lost its start and begins later may lack some. */
+/**
+ * Returns the partitions that have had records deleted, and whose oldest remaining record is later than `timestamp` or
+ * does not exist. The timestamps of the deleted records are unknown, so some of them may have been at or after `timestamp`.
+ */
 export async function lateStartsOf(
   admin: Admin,
   partitions: readonly TopicPartition[],

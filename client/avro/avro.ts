@@ -134,8 +134,9 @@ function ownSchema(
 }
 
 /**
- * A table reads all records of its topic, whoever has written them, and none tells whether it has the length. The wrong
- * form would change the table's keys or values without an error, so neither can be the default.
+ * Requires the option `bytesLengthPrefix` for a table whose keys or values have the schema "bytes". Some writers put the
+ * length before such bytes and others do not, and a record does not show which form it has. A table reads the records of
+ * all past writers, so either default would silently give some tables wrong keys or values.
  * @throws SerdeOptionMissing
  */
 function checkForm(type: AvroType, lengthPrefix: boolean | undefined, context?: SerdeContext): void {

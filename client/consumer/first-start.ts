@@ -78,9 +78,11 @@ export class FirstStart {
   }
 
   /**
-   * Tells to which partitions `from` applies; null for none. An offset in any topic ends the first start, because
-   * another topic may have been created since, and so does one that was deleted with its topic. kafkajs' `resetOffsets`
-   * stores -1 to have `from` applied again.
+   * Returns a filter for the partitions to which `from` applies, or null if it applies to none.
+   *
+   * It applies to all partitions if the group has never committed an offset. A commit in any topic counts, even in one
+   * that has been deleted, because `from` would otherwise skip the records of a topic that was created after the group
+   * started. After a commit, it applies only where the offset is -1, which kafkajs' `resetOffsets` stores to request that.
    */
   async #findUnstarted(): Promise<PartitionFilter | null> {
     const { offsets: stored, hasForgottenCommits } = await fetchOffsets(

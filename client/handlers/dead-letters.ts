@@ -30,7 +30,10 @@ export class DeadLetters {
   readonly #groupId: string | null
   readonly #topic: string
   readonly #producer: RecordSender
-  /** The id of the topic that is known to keep dead letters. */
+  /**
+   * The id that the dead-letter topic had when it was last checked or configured to keep its records; null if its
+   * configs could not be read. A different id means that the topic was created again, and must be prepared again.
+   */
   #preparedId: string | null = null
   #preparing: Promise<string | null> | null = null
 

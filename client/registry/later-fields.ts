@@ -30,7 +30,10 @@ export type FieldGuard = (replacement: WrittenValue) => Promise<number | string>
 export interface GuardSlot {
   /** The guard of the value that this one is about to replace. */
   readonly replaced?: FieldGuard | undefined
-  /** The serde sets it if a later version has written this value. */
+  /**
+   * The serde sets this guard when it decodes a value that was written with a later version of its schema. The table
+   * keeps the guard with the value, and passes it as `replaced` in an update, so that no later field is erased.
+   */
   found?: FieldGuard
   /** The serde sets the headers that a replacement needs. */
   headers?: Readonly<Record<string, string>>

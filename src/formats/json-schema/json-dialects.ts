@@ -19,7 +19,10 @@ const draft2019: Dialect = {
   hasLoneReferences: false,
   create: (more) => new Ajv2019({ ...lenient, ...more }),
 }
-/** Earlier drafts ignore what draft 7 adds, so it stands for them, too. */
+/**
+ * This dialect also validates schemas that name an earlier draft, or none. Draft 7 mostly adds keywords to the earlier
+ * drafts, so their schemas need no validator of their own.
+ */
 const draft7: Dialect = { hasLoneReferences: true, create: (more) => new Ajv({ ...lenient, ...more }) }
 
 export function dialectOf(root: unknown): Dialect {

@@ -100,7 +100,10 @@ export type ClusterCommand =
       readonly remove: readonly string[]
       /** Whether to remove every setting that `set` does not name, as AlterConfigs does. */
       readonly replace: boolean
-      /** Whether the sender may not know queues and snapshots (config-removals.ts). */
+      /**
+       * True if the request comes from a client other than lograft's own. Such a client may be unaware of queues and
+       * snapshots, so it cannot remove the configs that protect their records (config-removals.ts).
+       */
       readonly isGuarded?: boolean
       readonly validateOnly: boolean
     }

@@ -5,7 +5,10 @@ export interface ConfigAlteration {
   readonly remove: readonly string[]
   /** Whether to remove every config that `set` does not name, as AlterConfigs does. */
   readonly replace: boolean
-  /** Whether the sender may not know queues and snapshots. */
+  /**
+   * True if the request comes from a client other than lograft's own. Such a client may remove the configs of queues and
+   * snapshots only because it does not recognize them, so the configs that protect their records are kept.
+   */
   readonly isGuarded?: boolean
 }
 

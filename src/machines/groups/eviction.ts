@@ -1,11 +1,14 @@
 /**
- * Frees the memory of idle groups when their coordinator needs it, unless `offsets.retention.minutes` is set. Groups with
- * nothing unread go first, and the longest idle first within both classes. A group with members loses only the offsets
- * of topics to which it no longer subscribes. A group whose topics were all deleted has no offsets to lose, so it need not
- * have been idle for long if new groups would soon be rejected.
+ * Deletes the offsets of idle groups when their coordinator runs short of memory or nears its limit of groups. If
+ * `offsets.retention.minutes` is set, offsets expire by age instead, and nothing is evicted.
  *
- * Only the leaders of partitions know what is unread, so the broker first asks for the topics of idle groups, and then
- * sends their ranges with the command that evicts.
+ * Groups that have read all their records are evicted first, because they lose the least. Among equals, the group that
+ * has been idle longest is evicted first. A group with members loses only the offsets of topics to which it no longer
+ * subscribes. A group whose topics were all deleted has no offsets to lose, so it may be evicted however recently it was
+ * active, but only when the coordinator is close to rejecting new groups.
+ *
+ * Only a partition's leader knows where its log starts and ends, so eviction takes two steps. The broker calls
+ * `findIdleTopics`, asks the leaders for the offset ranges of those topics, and passes the ranges to `evict`.
  */
 import type { GroupChange } from './changes.ts'
 import type { EvictCommand, GroupReplies } from './commands.ts'
@@ -16,28 +19,38 @@ import { groupOf } from './lookup.ts'
 import type { Context } from './modern/context.ts'
 import type { GroupRecord } from './state.ts'
 
-/** Kafka's default retention, on which its clients rely. */
+/** A group keeps its offsets for at least this long, because applications rely on Kafka's default retention. */
 const idleMinMs = 7 * 86_400_000
 
-/** Eviction starts and ends at these fractions of the limits, which are below the 0.8 of the alert on memory. */
+/**
+ * Eviction starts above `startRatio` of the coordinator's limits, and stops at `endRatio`. Both are below 0.8, so that
+ * eviction frees memory before the alert on memory fires.
+ */
 const startRatio = 0.75
 const endRatio = 0.7
-/** Up to this fraction, eviction spares the recent groups, and those whose leaders have not reported what is unread. */
+/**
+ * Groups whose `Backlog` is 'recent' or 'unknown' are evicted only above this fraction of the limits, because they may
+ * still need their state.
+ */
 const urgentRatio = 0.9
 
-/** The most groups in one decision, whose changes have to fit into a batch. */
+/** One decision evicts at most this many groups, because its changes have to fit into one record batch. */
 const groupsPerStep = 1000
 
 interface IdleGroup {
   readonly groupId: string
   readonly record: GroupRecord
-  /** The topics whose offsets may go. */
+  /** The topics in which the group's offsets may be deleted. */
   readonly topics: readonly string[]
   /** The coordinator's time of the group's last change, or of the last commit in `topics`. */
   readonly activeMs: number
 }
 
-/** In the order of eviction. A 'recent' group has no offsets left, but may be about to read a re-created topic. */
+/**
+ * What an idle group has left to read, in the order in which groups are evicted. 'unknown' means that a leader has not
+ * reported its offset range. A 'recent' group has lost its offsets with its topics, but was active within `idleMinMs`,
+ * so it may be about to read a re-created topic.
+ */
 const backlogs = ['none', 'unknown', 'unread', 'recent'] as const
 type Backlog = (typeof backlogs)[number]
 
@@ -87,7 +100,7 @@ function idleGroups({ state, now, settings, cluster }: Context): IdleGroup[] {
   for (const [groupId, record] of state.groups) {
     const group = groupOf(state, groupId)
     if (group === undefined || pinned.has(groupId) || record.pending.size > 0) continue
-    // An Empty group that is live has pending ids, whose clients are about to join.
+    // An Empty group is in `state.live` only if it has given out member ids, so clients are about to join it.
     if (group.phase === 'Empty' && state.live.has(groupId)) continue
     const topics = expirableTopics(group, record)
     let activeMs = Math.max(group.changedMs, record.forgottenCommitMs)
@@ -101,7 +114,10 @@ function idleGroups({ state, now, settings, cluster }: Context): IdleGroup[] {
   return idle
 }
 
-/** A partition without a committed offset, such as one that was added during the pause, is unread from its start. */
+/**
+ * Classifies what the group has left to read. In a partition without a committed offset, such as one that was added while
+ * the group was idle, all records count as unread.
+ */
 function backlogOf(
   { cluster, now }: Context,
   { record, topics, activeMs }: IdleGroup,

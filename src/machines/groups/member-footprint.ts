@@ -1,7 +1,10 @@
 /**
- * The heap that the members of groups take, and its fair division. A join is charged for all that the member will hold,
- * which includes a reservation for a classic assignment. Other assignments are counted once they exist, but never against
- * the group's own members, and against other groups only up to one group's limit.
+ * Estimates the heap that the members of groups use, and limits it so that no group or client can take all of a
+ * coordinator's memory for members (`bytesMax`).
+ *
+ * A join is charged in advance for everything that the member will hold, including space for its assignment in the classic
+ * protocol, so that an admitted group can finish its rebalance. Other assignments are counted once they exist. They never
+ * cause a join to their own group to be refused, and they count against other groups only up to the limit for one group.
  */
 import { textBytes } from '../../base/heap-bytes.ts'
 import { sumOf } from '../../base/sum.ts'
@@ -20,26 +23,29 @@ import { metadataLength, topicCount } from './metadata.ts'
 import type { Profile } from './modern/member.ts'
 import { type GroupsState, simpleMembership } from './state.ts'
 
-/** The fraction of a coordinator's part that one group may take with new members. */
+/** A group accepts new members until it uses this fraction of `bytesMax`, which leaves memory for other groups. */
 const groupRatioMax = 3 / 4
-/** A group up to this fraction of the part may use a reserve beyond it. */
+/**
+ * A group that uses at most this fraction of `bytesMax` is small. It may grow into a reserve above `bytesMax`
+ * (`shareCeilings`), so that large groups cannot keep it from starting.
+ */
 const smallGroupRatio = 1 / 16
 
 const groupBytes = 1200
-/** A member without its texts, with its session, its timers and its stored copy. */
+/** The size of a member with its session, its timers and its stored copy. Its strings are counted separately. */
 const memberBytes = 600
 const protocolBytes = 100
 const pendingIdBytes = 120
 /** A topic in a set of subscribed topics, without its name. */
 const topicBytes = 64
 const bufferBytes = 200
-/** A topic and a partition of a modern member, in its target, its progress and the table of owners. */
+/** What each assigned topic and partition adds to a modern member's target and progress, and to the table of owners. */
 const assignedTopicBytes = 450
 const assignedPartitionBytes = 100
 /**
- * Bytes outside the heap are charged at this fraction, which bounds them. They are classic assignments, and the copies of a
- * shared subscription for each member in changes, images and responses. A group's charge therefore covers assignments that
- * are as large as the metadata of all its members.
+ * A byte outside the heap counts as this fraction of a byte, so that the limit on the heap bounds such memory too. It holds
+ * classic assignments, and each member's copy of a shared subscription in changes, images and responses. What a group is
+ * charged for its members' metadata therefore also reserves space for assignments of the same size.
  */
 const offHeapRatio = 1 / 8
 
@@ -48,7 +54,7 @@ const largerHeap = 'give all brokers a larger heap (NODE_OPTIONS=--max-old-space
 
 interface GroupSize {
   readonly members: number
-  /** What the assignments take beyond the reservation in `members`. */
+  /** The bytes of the assignments that exceed the space which `members` has reserved for them. */
   readonly assignments: number
 }
 
@@ -87,7 +93,7 @@ class Tally {
     for (const { name, metadata } of protocols) {
       const { topics, rest } = metadata
       longest = Math.max(longest, metadataLength(metadata))
-      // The rest changes with each generation, so the stored members have a second one during a rebalance.
+      // `rest` counts twice: it changes with each generation, and the stored member keeps the old one during a rebalance.
       this.#bytes += protocolBytes + textBytes(name) + (this.#isNew(rest) ? 2 * rest.length : 0)
       if (!this.#isNew(topics)) continue
       this.#bytes += topics.length
@@ -117,7 +123,7 @@ export function measureMembers(state: Readonly<GroupsState>): number {
   return sumOf(sizesOf(state), ({ members, assignments }) => members + assignments)
 }
 
-/** Measures what counts against the limits. @param bytesMax the coordinator's part of the share */
+/** Measures the bytes that count against `bytesMax`. Assignments count only up to the limit for one group. */
 export function measureChargedMembers(state: Readonly<GroupsState>, bytesMax: number): number {
   return sumOf(sizesOf(state), (size) => chargedBytes(size, bytesMax))
 }
@@ -126,7 +132,7 @@ function chargedBytes({ members, assignments }: GroupSize, bytesMax: number): nu
   return Math.max(members, Math.min(members + assignments, groupRatioMax * bytesMax))
 }
 
-/** Returns null for a decision that does not change the members. @param bytesMax the coordinator's part of the share */
+/** Estimates the memory that a decision adds for members. Returns null if the decision does not change any member. */
 export function membersGrowth(
   state: Readonly<GroupsState>,
   command: GroupCommand,
@@ -201,7 +207,7 @@ function joinGrowth(
 ): Growth {
   const size = sizeOf(state, groupId)
   const members = tally.bytes
-  // A member that was admitted has a margin, because it reports the partitions that it owns when it joins again.
+  // An existing member gets a higher limit, because its metadata grows when it rejoins and lists the partitions it owns.
   const isNew = tally.count > countBefore
   const groupBytesMax = isNew ? groupRatioMax * bytesMax : bytesMax
   const isSmall = members <= smallGroupRatio * bytesMax
@@ -227,8 +233,8 @@ function joinGrowth(
 }
 
 /**
- * Assignments within the group's reservation are never refused. But a group's leader may send any bytes, so those beyond it
- * have to be admitted like a join.
+ * Estimates the memory that the assignments of a SyncGroup request add. They are never refused if they fit into the space
+ * that the joins have reserved. A group's leader can send assignments of any size, so the excess is checked like a join.
  */
 function syncGrowth(
   state: Readonly<GroupsState>,
@@ -252,9 +258,12 @@ function syncGrowth(
 }
 
 /**
- * Keeps a client from evading the limit for one group with many small groups. A client that varies its id is known only by
- * its address. Others may share that, so an address loses only the reserve. A large group has a limit of its own, and counts
- * like a small one here.
+ * Adds a limit for each client to `growth`, so that a client cannot evade the limit for one group by creating many small
+ * groups. It applies only when memory is nearly used up. A client, identified by its id and address, is refused above it.
+ *
+ * A client could vary its id, so the groups of its address are added up too. Other clients may share that address, so an
+ * address above the limit is not refused, and only loses access to the reserve. A large group counts only with the size
+ * of a small one here, because the limit for one group already bounds it.
  */
 function forClient(
   state: Readonly<GroupsState>,
@@ -286,14 +295,14 @@ function forClient(
   return { ...growth, whenCrowded }
 }
 
-/** A group counts for the client of its oldest member. */
+/** Returns the client to which a group's memory is charged, which is that of its oldest member. */
 function ownerOf({ groups, live }: Readonly<GroupsState>, groupId: string): GroupClient | null {
   const group = live.get(groupId)
   if (group !== undefined) return group.members.values().next().value ?? group.applicant
   return groups.get(groupId)?.modern?.members.values().next().value?.profile ?? null
 }
 
-/** Groups without members count for nothing here, so that they never keep a member from joining. */
+/** Returns the groups that have members or are being joined. Others are not charged, so that they never block a join. */
 function activeGroupIds(state: Readonly<GroupsState>): string[] {
   const groupIds = new Set(state.live.keys())
   for (const [groupId, { membership, modern }] of state.groups)

@@ -12,7 +12,10 @@ import { settle } from './schema-analysis.ts'
 import type { SchemasLog } from './schemas-log.ts'
 import { RegistryState } from './state.ts'
 
-/** How long conflicting appends are retried. Only direct producers cause them. */
+/**
+ * A write is retried for this long if other records keep reaching the schemas topic between its read and its append.
+ * Brokers take turns to write, so such conflicts come from clients that produce to the topic directly.
+ */
 const contentionMsMax = 30_000
 const queuedWritesMax = 10_000
 
