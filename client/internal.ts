@@ -24,7 +24,7 @@ export { type LateStart, lateStartsOf } from './admin/late-starts.ts'
 export { failuresOf, MoveExecutor } from './admin/move-executor.ts'
 export { countTargets, type Disks, planBrokers, readDisks } from './admin/move-planning.ts'
 export { partitionNames } from './admin/polling.ts'
-export { deadLetterConfig } from './admin/queue-parts.ts'
+export { deadLetterConfig, unless } from './admin/queue-parts.ts'
 export { forecastOf, type RetentionForecast } from './admin/retention-forecast.ts'
 export { alterStartOffsets, startOffsets } from './admin/share-group-offsets.ts'
 export { planTransfers, type TransferPlan } from './admin/transfer-plan.ts'
@@ -65,7 +65,6 @@ export {
   type RecordAddress,
   replayableOf,
 } from './handlers/dead-letter-content.ts'
-export { Dismissal } from './handlers/dead-letter-dismissal.ts'
 export {
   type DeadLetter,
   deadLetterErrorOf,

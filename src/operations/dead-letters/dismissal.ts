@@ -1,10 +1,12 @@
-/** Finds the pending dead letters that the flags of `dismiss` select. */
-import type { Client } from '../../../client/client.ts'
-import { Dismissal } from '../../../client/internal.ts'
+/** Gives pending dead letters up: it marks them as a replay does, without sending them. */
+import type { Admin, Client } from '../../../client/client.ts'
+import { addMarks, type TopicMarks } from '../../../client/internal.ts'
 import { zeroUuid } from '../../base/uuid.ts'
+import { type MarkedRange, ReplayMarks } from '../../protocol/replay-marks.ts'
 import { Marker } from './marker.ts'
 import { readSelection, type SelectionFlags } from './selection.ts'
 
+/** Finds the pending dead letters that the flags select. */
 export async function planDismissal(
   client: Client,
   topic: string,
@@ -20,4 +22,52 @@ export async function planDismissal(
       selected.map(({ range }) => range),
     )
   return dismissal
+}
+
+/** Collects its records first, so that they can be checked or confirmed before any is marked. */
+export class Dismissal {
+  readonly #topic: { readonly topic: string; readonly topicId: string }
+  /** The stored marks together with the added ones, by partition. */
+  readonly #marks: Map<number, ReplayMarks>
+  readonly #added = new Map<number, ReplayMarks>()
+  #count = 0
+
+  constructor(topic: string, topicId: string, stored: TopicMarks) {
+    this.#topic = { topic, topicId }
+    this.#marks = new Map(stored)
+  }
+
+  /** How many of the added records are pending. */
+  get count(): number {
+    return this.#count
+  }
+
+  /** Adds the record at the end of each range. No offset before it in that range may have a committed record. */
+  addRecords(partition: number, ranges: readonly MarkedRange[]): void {
+    const marks = this.#marksOf(partition)
+    this.#count += new Set(ranges.map(({ to }) => to - 1).filter((offset) => !marks.has(offset))).size
+    this.#add(partition, ranges)
+  }
+
+  /** Adds all records of the range. Each of its offsets counts as one. */
+  addRange(partition: number, { from, to }: MarkedRange): void {
+    if (from >= to) return
+    this.#count += to - from - this.#marksOf(partition).countIn(from, to)
+    this.#add(partition, [{ from, to }])
+  }
+
+  /** @throws KafkaError, after which the marks of some partitions may be stored */
+  async store(admin: Admin): Promise<void> {
+    for (const [partition, { ranges }] of this.#added)
+      await addMarks(admin, { ...this.#topic, partition }, ranges)
+  }
+
+  #marksOf(partition: number): ReplayMarks {
+    return this.#marks.get(partition) ?? ReplayMarks.none
+  }
+
+  #add(partition: number, ranges: readonly MarkedRange[]): void {
+    for (const marks of [this.#marks, this.#added])
+      marks.set(partition, (marks.get(partition) ?? ReplayMarks.none).with(ranges))
+  }
 }

@@ -1,6 +1,6 @@
 /**
- * The marks of one command. A selection of pending records depends on them, so a failure ends the command. With --again
- * or --resume-as, a failure only ends the marking.
+ * The marks of one replay. A selection of pending records depends on them, so a failure ends the replay. If it also
+ * selects marked records, or resumes as a group, a failure only ends the marking.
  */
 import type { Admin, Client } from '../../../client/client.ts'
 import {
@@ -15,7 +15,7 @@ import { type MarkedRange, replayGroupOf } from '../../protocol/replay-marks.ts'
 import { OperationFailed } from '../errors.ts'
 import type { SelectionFlags } from './selection.ts'
 
-/** How long an unavailable coordinator delays a command that can do without the marks. */
+/** How long an unavailable coordinator delays a replay that can do without the marks. */
 const optionalTimeoutMs = 5000
 /** The default of `offset.metadata.max.bytes`. */
 const metadataBytesMax = 4096
@@ -53,11 +53,11 @@ export class Marker {
     letters: readonly Letter[],
   ): Promise<readonly Letter[]> {
     if (this.#state !== 'required') return letters
-    const stopped = (cause: string) =>
-      new OperationFailed(`the replay has stopped before records that it could not mark: ${cause}`)
+    const stopped = (why: string, cause?: unknown) =>
+      new OperationFailed(`the replay has stopped before records that it could not mark: ${why}`, { cause })
     const marks = await addMarks(this.#admin, { topic: this.#topic, topicId, partition }, []).catch(
       (error: unknown) => {
-        throw stopped(this.#causeOf(error))
+        throw stopped(this.#causeOf(error), error)
       },
     )
     const after = marks.with(letters.map(({ range }) => range))
@@ -66,21 +66,24 @@ export class Marker {
     return letters.filter(({ range }) => !marks.has(range.to - 1))
   }
 
+  /** Returns whether the marks are stored. */
   async add(
     topicId: string,
     partition: number,
     ranges: readonly MarkedRange[],
     onWarning?: (warning: string) => void,
-  ): Promise<void> {
-    if (this.#state === 'abandoned' || ranges.length === 0) return
+  ): Promise<boolean> {
+    if (this.#state === 'abandoned' || ranges.length === 0) return false
     try {
       await addMarks(this.#admin, { topic: this.#topic, topicId, partition }, ranges)
+      return true
     } catch (error) {
       const cause = this.#causeOf(error)
       if (this.#state === 'required')
         throw new OperationFailed(`the last records were replayed, but may still count as pending: ${cause}`)
       this.#state = 'abandoned'
       onWarning?.(`The replay continues without marking records, so they stay pending: ${cause}.`)
+      return false
     }
   }
 

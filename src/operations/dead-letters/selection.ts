@@ -1,12 +1,12 @@
 /** Reads the records of a dead-letter topic that the flags select. */
 import { createHash } from 'node:crypto'
-import type { Client, Consumer, ConsumerRecord, Position } from '../../../client/client.ts'
+import type { Client, Consumer, ConsumerRecord, Position, TopicPartition } from '../../../client/client.ts'
 import {
-  asKafkaError,
   type DeadLetter,
   deadLetterOf,
   partitionsOf,
   type TopicMarks,
+  unless,
 } from '../../../client/internal.ts'
 import type { MarkedRange } from '../../protocol/replay-marks.ts'
 import { OperationFailed } from '../errors.ts'
@@ -68,7 +68,7 @@ async function resumeOffsets(
 ): Promise<Map<number, number>> {
   const { resumeAs } = flags
   if (resumeAs === undefined) return new Map()
-  if (await isShareGroup(client, resumeAs))
+  if ((await unless('GROUP_ID_NOT_FOUND', client.admin().describeGroup(resumeAs)))?.type === 'share')
     throw new OperationFailed(
       `${resumeAs} is a share group, and cannot store the position of replays: give --resume-as a new name; --failed-by selects the records of a group`,
     )
@@ -83,40 +83,34 @@ async function resumeOffsets(
   return new Map(offsets.map(({ partition, offset }) => [partition, offset]))
 }
 
-async function isShareGroup(client: Client, group: string): Promise<boolean> {
-  try {
-    return (await client.admin().describeGroup(group)).type === 'share'
-  } catch (error) {
-    if (asKafkaError(error).code === 'GROUP_ID_NOT_FOUND') return false
-    throw error
-  }
-}
-
-/** Returns the offset of each partition before which nothing is selected. */
+/** Returns the offset of each partition before which nothing is read. */
 async function startOffsets(
   client: Client,
   topic: string,
   flags: SelectionFlags,
   marks: TopicMarks,
 ): Promise<Map<number, number>> {
-  if (
-    flags.pending === true &&
-    [flags.from, flags.record, flags.resumeAs].every((flag) => flag === undefined)
-  )
+  if (flags.pending === true && flags.record === undefined && flags.resumeAs === undefined)
     return new Map([...marks].map(([partition, { firstPending }]) => [partition, firstPending]))
   return await resumeOffsets(client, topic, flags)
 }
 
+async function offsetsAt(client: Client, partitions: readonly TopicPartition[], at: Position) {
+  const found = await client.admin().listOffsets(partitions.map((one) => ({ ...one, at })))
+  return new Map(found.map(({ partition, offset }) => [partition, offset]))
+}
+
 /** A group's offset before the log start is expected once dead letters are deleted, but the consumer would warn of it. */
-async function assignmentsOf(client: Client, topic: string, offsets: ReadonlyMap<number, number>) {
-  const described = await client.admin().describeTopics([topic])
-  const partitions = partitionsOf(described).map(({ partition }) => ({ topic, partition }))
+async function assignmentsOf(
+  client: Client,
+  partitions: readonly TopicPartition[],
+  offsets: ReadonlyMap<number, number>,
+) {
   if (offsets.size === 0) return partitions
-  const starts = await client.admin().listOffsets(partitions.map((one) => ({ ...one, at: 'beginning' })))
-  return starts.map(({ partition, offset }) => ({
-    topic,
-    partition,
-    from: Math.max(offset, offsets.get(partition) ?? 0),
+  const starts = await offsetsAt(client, partitions, 'beginning')
+  return partitions.map((one) => ({
+    ...one,
+    from: Math.max(starts.get(one.partition) ?? 0, offsets.get(one.partition) ?? 0),
   }))
 }
 
@@ -132,9 +126,14 @@ export async function* readSelection(
   signal?: AbortSignal,
 ): AsyncGenerator<SelectedBatch> {
   const positions = await startOffsets(client, topic, flags, marks)
+  const described = await client.admin().describeTopics([topic])
+  const partitions = partitionsOf(described).map(({ partition }) => ({ topic, partition }))
+  // The pending records before `from` are read too, because a mark begins where the previous record ends.
+  const from = flags.pending === true ? undefined : flags.from
+  const firstSelected = await offsetsAt(client, partitions, flags.from ?? 0)
   const consumer = client.consumer({
-    assignments: await assignmentsOf(client, topic, positions),
-    from: flags.from ?? 'beginning',
+    assignments: await assignmentsOf(client, partitions, positions),
+    from: from ?? 'beginning',
     ...(flags.resumeAs !== undefined && { groupId: flags.resumeAs, autoCommit: false }),
     isolation: 'read_committed',
     stopAtEnd: true,
@@ -142,7 +141,8 @@ export async function* readSelection(
   })
   const advanceTo = (record: ConsumerRecord): Selected => {
     const { partition, offset, headers } = record
-    const range = { from: Math.min(offset, positions.get(partition) ?? offset), to: offset + 1 }
+    const previousEnd = positions.get(partition) ?? (from === undefined ? 0 : offset)
+    const range = { from: Math.min(offset, previousEnd), to: offset + 1 }
     positions.set(partition, range.to)
     return {
       record,
@@ -157,6 +157,7 @@ export async function* readSelection(
       if (signal?.aborted === true) return
       const selected = records
         .map(advanceTo)
+        .filter(({ record }) => record.offset >= (firstSelected.get(record.partition) ?? 0))
         .filter(({ record }) => flags.record === undefined || missing.delete(placeOf(record)))
         .filter((one) => matches(one, flags))
       if (selected.length > 0) yield { selected, consumer }

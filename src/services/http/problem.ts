@@ -5,6 +5,7 @@ import { KafkaError } from '../../../client/client.ts'
 import { isError, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { TaskFailed } from '../../io/workers.ts'
+import { OperationFailed } from '../../operations/errors.ts'
 import { RecordFault } from '../notation/record-fault.ts'
 import { type ProblemBody, problemDocument, problemMediaType } from './problem-document.ts'
 
@@ -78,6 +79,10 @@ export function problemOf(error: unknown): ProblemBody {
   if (error instanceof Refused && error.code === 'INVALID_CONFIG')
     return problemDocument(400, 'Invalid request', error.detail, error.code)
   if (error instanceof TaskFailed) return problemOf(new HttpProblem(503, 'Worker unavailable', error.message))
+  if (error instanceof OperationFailed)
+    return error.cause === undefined
+      ? problemDocument(409, 'Refused', error.message)
+      : { ...problemOf(error.cause), detail: error.message }
   if (error instanceof KafkaError) {
     const status =
       statusOfCode[error.code] ?? (error.code === 'INVALID_ARGUMENT' ? 400 : error.retriable ? 503 : 409)

@@ -29,13 +29,13 @@ async function queue(t: Test, configs = {}) {
   })
   const client = clientFor(t, cluster)
   const admin = client.admin()
-  async function post(offset: number): Promise<string> {
+  async function post(offset: number, pending = false): Promise<string> {
     const response = await fetch(
       `${cluster.brokers[0]?.http}/api/topics/failed/partitions/0/records/${offset}/replay`,
       {
         method: 'POST',
         headers: { 'content-type': 'application/json' },
-        body: '{"to":"jobs","pending":false,"overwrite":true}',
+        body: JSON.stringify({ to: 'jobs', pending, overwrite: true }),
       },
     )
     const text = await response.text()
@@ -46,6 +46,7 @@ async function queue(t: Test, configs = {}) {
     client,
     admin,
     producer: client.producer(),
+    post,
     async expectReplays(expected: readonly (string | RegExp)[]): Promise<void> {
       t.match(await command(client, { overwrite: true }), whole(expected), 'the command')
       for (const [offset, one] of expected.entries()) t.match(await post(offset), one, `HTTP, ${offset}`)
@@ -212,6 +213,25 @@ t.test(
   },
 )
 
+t.test(
+  'the first mark of a replay covers the aborted records before it, where retention would stop',
+  async (t) => {
+    for (const [flags, expected] of [
+      [{}, '0-6'],
+      [{ record: ['0:2'] }, '0-3'],
+      [{ from: 5 }, '3-6'],
+    ] as const) {
+      const { client, producer, marked } = await queue(t)
+      for (const value of ['a', 'b']) {
+        await sendAborted(client, letter(0))
+        await producer.send({ ...letter(0), value })
+      }
+      await command(client, flags)
+      t.equal(await marked(), expected, JSON.stringify(flags))
+    }
+  },
+)
+
 t.test('a copy by lograft needs no original, even without headers or with nothing else', async (t) => {
   const { cluster, producer, expectReplays, idOf } = await queue(t, {
     'remote.storage.enable': true,
@@ -278,6 +298,22 @@ t.test('--pending stops before the marks overflow, and deleted records free thei
   await admin.deleteRecords([{ topic: 'failed', partition: 0, before: 390 }])
   t.equal((await command(client, { pending: true, reason: '#1' })).length, 5)
 })
+
+t.test(
+  'HTTP sends no pending record whose mark would overflow, since each attempt would repeat it',
+  async (t) => {
+    const { client, admin, producer, idOf, post } = await queue(t)
+    await producer.sendAll(Array(100).fill({ ...letter(0), value: 'x' }))
+    const scattered = Array.from({ length: 4083 }, (_, n) => ({ from: 1000 + 4 * n, to: 1002 + 4 * n }))
+    await producer.sendAll(Array(17_300).fill({ topic: 'failed', value: null }))
+    await addMarks(admin, { topic: 'failed', topicId: await idOf('failed'), partition: 0 }, scattered)
+    t.match(
+      await post(50, true),
+      /too many pending records.*"status":409|"status":409.*too many pending records/,
+    )
+    t.strictSame(await contentsOf(client, 'jobs'), [])
+  },
+)
 
 t.test('originals and marks need rights of their own, and a copy needs neither', async (t) => {
   const secured = await SecuredBrokers.start(t)

@@ -1,6 +1,7 @@
 /** The route that gives dead letters up, so that replays skip them and they expire. */
 import type { FastifyInstance } from 'fastify'
-import { Dismissal, readMarks } from '../../../../client/internal.ts'
+import { readMarks } from '../../../../client/internal.ts'
+import { Dismissal } from '../../../operations/dead-letters/dismissal.ts'
 import { onTopic } from '../../../protocol/acl.ts'
 import { callerOf } from '../access/caller.ts'
 import type { RouteAccess } from '../access/route-access.ts'

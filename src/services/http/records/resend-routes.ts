@@ -1,18 +1,12 @@
 /** The routes that send a stored record again: to its own partition, or a dead letter back to its origin. */
 import type { FastifyInstance, FastifyReply } from 'fastify'
-import { KafkaError } from '../../../../client/client.ts'
-import {
-  addMarks,
-  missing,
-  type Original,
-  type RecordAddress,
-  readMarks,
-} from '../../../../client/internal.ts'
+import { missing, type Original, type RecordAddress, readMarks } from '../../../../client/internal.ts'
+import { Marker } from '../../../operations/dead-letters/marker.ts'
 import { onGroup, onTopic } from '../../../protocol/acl.ts'
-import { type MarkedRange, replayGroupOf } from '../../../protocol/replay-marks.ts'
+import { replayGroupOf } from '../../../protocol/replay-marks.ts'
 import type { TopicDirectory } from '../../gateway/gateway.ts'
 import { unknownTopic } from '../../gateway/leaders.ts'
-import { callerOf, type HttpCaller } from '../access/caller.ts'
+import { callerOf } from '../access/caller.ts'
 import { needsTopic, permissionText, type RouteAccess } from '../access/route-access.ts'
 import type { HttpContext } from '../context.ts'
 import { recordApi } from '../operations/records.ts'
@@ -36,8 +30,6 @@ const exactly = {
   isolation: 'read_committed',
   withLeaderEpoch: true,
 } as const
-/** How long an unavailable coordinator delays the response for a record that is already stored. */
-const markTimeoutMs = 5000
 
 const needsMarks: RouteAccess = ({ topic = '' }) => onGroup('Describe', replayGroupOf(topic))
 
@@ -63,7 +55,8 @@ export function resendRoutes(app: FastifyInstance, context: HttpContext, topics:
     }
   }
 
-  async function send(source: CopySource, name: string, request: SendRequest, mayOverwrite: boolean) {
+  /** Checks and encodes a copy, and returns the function that sends it. */
+  async function prepare(source: CopySource, name: string, request: SendRequest, mayOverwrite: boolean) {
     const { batches } = callerOf(request).client
     const topic = await batches.leaders.findTopic(name, false)
     const rules = topics.rulesOf(topic.id)
@@ -81,14 +74,15 @@ export function resendRoutes(app: FastifyInstance, context: HttpContext, topics:
       partition: batch.partition,
       bytes: Buffer.from(encoded.bytes),
     }))
-    return resultsOf(encoded, await batches.send(topic, outgoing))
+    return async () => resultsOf(encoded, await batches.send(topic, outgoing))
   }
 
   serve(app, resend, needsTopic('Read'), async (request, reply) => {
     const { params } = request
     callerOf(request).require(onTopic('Write', params.topic))
     const { record } = await read(params, request, reply)
-    return await send({ kind: 'resend', record }, params.topic, request, true)
+    const send = await prepare({ kind: 'resend', record }, params.topic, request, true)
+    return await send()
   })
 
   serve(app, replay, needsTopic('Read'), async (request, reply) => {
@@ -96,14 +90,33 @@ export function resendRoutes(app: FastifyInstance, context: HttpContext, topics:
     const caller = callerOf(request)
     caller.require(onTopic('Write', body.to))
     const { topicId, record } = await read(params, request, reply)
-    if (body.pending !== false) await requirePending(caller, params)
+    const { topic, partition, offset } = params
+    const pending = body.pending !== false
+    if (pending) caller.require(toMark(topic))
     const place = await context.workers.run(recordProgram, 'locateOriginal', record)
     const original = place?.topic === body.to ? await readOriginal(place, request, reply) : null
-    const range = await withTopicAs(params.topic, placesOnly, context, request, reply, (source) =>
-      markedRangeOf(source, params.partition, params.offset),
+    const range = await withTopicAs(topic, placesOnly, context, request, reply, (source) =>
+      markedRangeOf(source, partition, offset),
     )
-    const stored = await send({ kind: 'replay', record, original }, body.to, request, body.overwrite === true)
-    const marked = await mark(caller, params, topicId, range)
+    const send = await prepare(
+      { kind: 'replay', record, original },
+      body.to,
+      request,
+      body.overwrite === true,
+    )
+    const admitted = await new Marker(caller.client, topic, { pending }).admit(topicId, partition, [
+      { range },
+    ])
+    if (admitted.length === 0)
+      throw new HttpProblem(
+        409,
+        'Already replayed',
+        'the record was not sent: it is marked as replayed or dismissed. Pass "pending":false to send it anyway',
+      )
+    const stored = await send()
+    // The mark is optional now, because an error status would make the caller send the record again.
+    const marker = new Marker(caller.client, topic, {})
+    const marked = caller.may(toMark(topic)) && (await marker.add(topicId, partition, [range]))
     return stored.map((one) => ({ ...one, marked }))
   })
 
@@ -116,35 +129,4 @@ export function resendRoutes(app: FastifyInstance, context: HttpContext, topics:
       .sort(([a], [b]) => a - b)
       .map(([partition, { ranges }]) => ({ partition, ranges: [...ranges] }))
   })
-}
-
-async function requirePending(
-  caller: HttpCaller,
-  { topic, partition, offset }: RecordAddress,
-): Promise<void> {
-  caller.require(toMark(topic))
-  if ((await readMarks(caller.client.admin(), topic, partition)).get(partition)?.has(offset) === true)
-    throw new HttpProblem(
-      409,
-      'Already replayed',
-      'the record was not sent: it is marked as replayed or dismissed. Pass "pending":false to send it anyway',
-    )
-}
-
-/** Returns whether the mark is stored. An error status would make the caller send the record again. */
-async function mark(
-  caller: HttpCaller,
-  { topic, partition }: RecordAddress,
-  topicId: string,
-  range: MarkedRange,
-): Promise<boolean> {
-  if (!caller.may(toMark(topic))) return false
-  try {
-    const admin = caller.client.admin({ timeoutMs: markTimeoutMs })
-    await addMarks(admin, { topic, topicId, partition }, [range])
-    return true
-  } catch (error) {
-    if (error instanceof KafkaError) return false
-    throw error
-  }
 }
