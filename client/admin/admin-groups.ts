@@ -27,6 +27,7 @@ import {
   type MemberDescription,
 } from './group-descriptions.ts'
 import { type ItemResult, itemResult, retryFailedItems } from './item-results.ts'
+import { unless } from './queue-parts.ts'
 import { alterStartOffsets, deleteStartOffsets, startOffsets } from './share-group-offsets.ts'
 
 /** A description of a group, or the parts of it that its offsets need. Without a type, it is not a share group. */
@@ -54,43 +55,39 @@ function offsetsOf(
     : committedOffsets(cluster, groupId, null, requireStable)
 }
 
-/** Returns a row for every partition of the topics in which the group has an offset or an owner. */
-export async function groupOffsets(cluster: Cluster, group: DescribedGroup): Promise<GroupOffset[]> {
+/**
+ * Returns a row for every partition of the topics in which the group has an offset or an owner.
+ * @param listEnds may leave partitions out, whose end is then unknown
+ */
+export async function groupOffsets(
+  cluster: Cluster,
+  group: DescribedGroup,
+  listEnds = (led: readonly (TopicPartition & { readonly leader: number })[]) =>
+    listOffsets(
+      cluster,
+      led.map(({ topic, partition }) => ({ topic, partition, at: 'end' })),
+    ),
+): Promise<GroupOffset[]> {
   if (group?.members === undefined)
     throw new InvalidArgument(`groupOffsets needs the result of describeGroup, not ${describeValue(group)}`)
   // Stable offsets are not awaited: an exactly-once application nearly always has some in an open transaction.
   const offsets = await offsetsOf(cluster, group.groupId, group.type, false)
-  const present = await partitionsOfTopics(cluster, [
-    ...offsets,
-    ...group.members.flatMap(({ assignment }) => assignment),
-  ])
+  const assigned = group.members.flatMap((member) => member.assignment.map((one) => ({ ...one, member })))
+  const present = await partitionsOfTopics(cluster, [...offsets, ...assigned])
   // Skip partitions without a leader, which would delay the others until the timeout.
-  const led = present.filter(({ leader }) => leader >= 0)
-  const ends = await listOffsets(
-    cluster,
-    led.map(({ topic, partition }) => ({ topic, partition, at: 'end' })),
-  )
+  const ends = await listEnds(present.filter(({ leader }) => leader >= 0))
   const endOf = new Map(ends.map((end) => [partitionName(end), end.offset]))
-  return groupRows(group, offsets, present).map(({ stored, ...row }) => {
-    const [committed, end] = [stored?.offset ?? -1, endOf.get(partitionName(row)) ?? -1]
-    const lag = stored?.lag ?? (committed < 0 || end < 0 ? -1 : Math.max(0, end - committed))
-    return { ...row, committed, end, lag }
-  })
-}
-
-/** Returns a sorted row for each partition that is in `present`, has something stored, or is assigned to a member. */
-export function groupRows<Stored extends TopicPartition>(
-  { type, members }: DescribedGroup,
-  stored: readonly Stored[],
-  present: readonly TopicPartition[],
-) {
-  const assigned = members.flatMap((member) => member.assignment.map((one) => ({ ...one, member })))
-  const owners = new Map(type === 'share' ? [] : assigned.map((one) => [partitionName(one), one.member]))
-  const byName = new Map(stored.map((one) => [partitionName(one), one]))
-  return distinctPartitions<TopicPartition>([...stored, ...assigned, ...present])
+  const storedOf = new Map(offsets.map((one) => [partitionName(one), one]))
+  const owners = new Map(
+    group.type === 'share' ? [] : assigned.map((one) => [partitionName(one), one.member]),
+  )
+  return distinctPartitions<TopicPartition>([...offsets, ...assigned, ...present])
     .map(({ topic, partition }) => {
       const name = partitionName({ topic, partition })
-      return { topic, partition, stored: byName.get(name), member: owners.get(name) ?? null }
+      const stored = storedOf.get(name)
+      const [committed, end] = [stored?.offset ?? -1, endOf.get(name) ?? -1]
+      const lag = stored?.lag ?? (committed < 0 || end < 0 ? -1 : Math.max(0, end - committed))
+      return { topic, partition, member: owners.get(name) ?? null, committed, end, lag }
     })
     .sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1))
 }
@@ -108,6 +105,9 @@ export interface OffsetReset extends TopicPartition {
   readonly from: number
   readonly to: number
 }
+
+/** A reset with the log start offset and the high watermark that have bounded it. */
+export type PlacedReset = OffsetReset & { readonly start: number; readonly end: number }
 
 export interface ResetOptions {
   /** `shiftBy` adds to the present offset, which must exist. */
@@ -128,10 +128,10 @@ export async function resetOffsets(
   cluster: Cluster,
   groupId: string,
   options: ResetOptions,
-): Promise<OffsetReset[]> {
+): Promise<PlacedReset[]> {
   checkOptions('resetOffsets', options, ['to', 'topics', 'partitions', 'dryRun', 'type'])
   if (options.type !== undefined) checkGroupType(options.type)
-  const group = await findGroup(cluster, groupId)
+  const group = await unless('GROUP_ID_NOT_FOUND', describeGroup(cluster, groupId))
   if (group !== null) checkResettable(group, options.type)
   const type = group?.type ?? options.type
   // A group that does not exist yet can get its first offsets this way.
@@ -158,10 +158,10 @@ export async function resetOffsets(
     find('beginning'),
     find('end'),
   ])
-  const resets = partitions.map((row, i) => ({
-    ...row,
-    to: Math.min(Math.max(targets[i] ?? 0, beginnings[i] ?? 0), ends[i] ?? Infinity),
-  }))
+  const resets = partitions.map((row, i) => {
+    const [start, end] = [beginnings[i] ?? 0, ends[i] ?? Infinity]
+    return { ...row, to: Math.min(Math.max(targets[i] ?? 0, start), end), start, end }
+  })
   if (options.dryRun === true || resets.length === 0) return resets
   const changed = resets.map(({ topic, partition, to: offset }) => ({ topic, partition, offset }))
   if (type === 'share') await alterStartOffsets(cluster, groupId, changed)
@@ -177,13 +177,6 @@ function shifted(row: Omit<OffsetReset, 'to'>, shiftBy: number): number {
     throw new InvalidArgument(`shiftBy must be a whole number, not ${describeValue(shiftBy)}`)
   if (row.from < 0) throw new InvalidArgument(`shiftBy: the group has no offset in ${partitionName(row)}`)
   return row.from + shiftBy
-}
-
-function findGroup(cluster: Cluster, groupId: string): Promise<GroupDescription | null> {
-  return describeGroup(cluster, groupId).catch((cause: unknown) => {
-    if (asKafkaError(cause).code === 'GROUP_ID_NOT_FOUND') return null
-    throw cause
-  })
 }
 
 function checkResettable({ groupId, type, state, members }: GroupDescription, expected = type): void {
@@ -232,7 +225,7 @@ export async function deleteOffsets(
     return await deleteCommittedOffsets(cluster, groupId, partitions)
   } catch (error) {
     if (asKafkaError(error).code !== 'GROUP_ID_NOT_FOUND') throw error
-    if ((await findGroup(cluster, groupId))?.type !== 'share') throw error
+    if ((await unless('GROUP_ID_NOT_FOUND', describeGroup(cluster, groupId)))?.type !== 'share') throw error
   }
   const topics = [...groupByTopic(partitions).keys()]
   const named = new Set(partitions.map(partitionName))

@@ -372,7 +372,9 @@ export class Admin {
    * from there again, and is created with `type: 'share'` if it is missing.
    */
   resetOffsets(groupId: string, options: groups.ResetOptions): Promise<groups.OffsetReset[]> {
-    return this.#run('resetOffsets', (cluster) => groups.resetOffsets(cluster, groupId, options))
+    return this.#run('resetOffsets', async (cluster) =>
+      (await groups.resetOffsets(cluster, groupId, options)).map(({ start, end, ...reset }) => reset),
+    )
   }
 
   /** Deletes groups without members. */

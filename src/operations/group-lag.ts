@@ -1,14 +1,25 @@
 /** The lag of groups, and where it is not what they have left to read: deleted records, and added partitions. */
-import type { Admin, GroupDescription, GroupListing, GroupOffset, KafkaError } from '../../client/client.ts'
+import type {
+  Admin,
+  GroupDescription,
+  GroupListing,
+  GroupOffset,
+  KafkaError,
+  TopicPartition,
+} from '../../client/client.ts'
 import {
   asKafkaError,
+  type Cluster,
   groupByTopic,
+  groupOffsets,
   listOffsets,
   mapConcurrently,
   partitionName,
 } from '../../client/internal.ts'
+import { groupBy } from '../base/maps.ts'
 import { sumOf } from '../base/sum.ts'
 import { count, named } from '../base/wording.ts'
+import { isReplayGroup } from '../protocol/replay-marks.ts'
 
 export interface Overtaking {
   readonly logStart: number
@@ -19,7 +30,7 @@ export interface Overtaking {
 }
 
 type PlacedOffset = GroupOffset & {
-  /** -1 if the group has read everything, or the leader does not respond in time. */
+  /** -1 if no leader responds in time, like `end`. */
   readonly logStart: number
 }
 
@@ -29,7 +40,7 @@ export interface DescribedLag {
 }
 
 export async function describeLag(admin: Admin, group: GroupDescription): Promise<DescribedLag> {
-  const offsets = await withLogStarts(admin, await admin.groupOffsets(group))
+  const offsets = await placedOffsets(admin, group)
   // A share group's lag leaves deleted records out.
   const partitions = offsets.map((row) => ({
     ...row,
@@ -47,28 +58,41 @@ export function totalLags(admin: Admin, groups: readonly GroupListing[]): Promis
 }
 
 async function totalLag(admin: Admin, { groupId, type }: GroupListing): Promise<TotalLag> {
-  const offsets = await admin.groupOffsets({ groupId, members: [], ...(type === 'share' && { type }) })
-  const started = offsets.filter(({ committed }) => committed >= 0)
-  if (started.length === 0) return 'none'
-  const unstarted = await withLogStarts(
-    admin,
-    offsets.filter(({ committed }) => committed < 0),
-  )
-  const isUnknown =
-    started.some(({ lag }) => lag < 0) || unstarted.some(({ end, logStart }) => end !== 0 && logStart < 0)
-  return isUnknown ? 'unknown' : sumOf(started, ({ lag }) => lag) + sumOf(unstarted, waitingIn)
+  // The offsets of a replay group are marks, so it has no lag.
+  if (isReplayGroup(groupId)) return 'none'
+  const offsets = await placedOffsets(admin, { groupId, members: [], ...(type === 'share' && { type }) })
+  if (offsets.every(({ committed }) => committed < 0)) return 'none'
+  const lags = offsets.map((row) => (row.committed < 0 && row.end >= 0 ? waitingIn(row) : row.lag))
+  return lags.includes(-1) ? 'unknown' : sumOf(lags, (lag) => lag)
 }
 
-async function withLogStarts(admin: Admin, offsets: readonly GroupOffset[]): Promise<PlacedOffset[]> {
-  const asked = offsets
-    .filter(({ committed, end }) => Math.max(0, committed) < end)
-    .map(({ topic, partition }) => ({ topic, partition, at: 'beginning' as const }))
-  const listed = await admin.withCluster(
-    (cluster) => cluster.bestEffort((brief) => listOffsets(brief, asked)),
-    'listOffsets',
-  )
-  const starts = new Map(listed?.map((one) => [partitionName(one), one.offset]))
-  return offsets.map((row) => ({ ...row, logStart: starts.get(partitionName(row)) ?? -1 }))
+function placedOffsets(admin: Admin, group: Parameters<typeof groupOffsets>[1]): Promise<PlacedOffset[]> {
+  return admin.withCluster(async (cluster) => {
+    const starts = new Map<string, number>()
+    const offsets = await groupOffsets(cluster, group, async (led) => {
+      const lists = [...groupBy(led, ({ leader }) => leader).values()]
+      const bounds = await Promise.all(lists.map((some) => logBounds(cluster, some)))
+      // `bestEffort` hides a cancellation too.
+      cluster.scope.throwIfCancelled()
+      for (const one of bounds.flatMap((found) => found?.starts ?? []))
+        starts.set(partitionName(one), one.offset)
+      return bounds.flatMap((found) => found?.ends ?? [])
+    })
+    return offsets.map((row) => ({ ...row, logStart: starts.get(partitionName(row)) ?? -1 }))
+  }, 'groupOffsets')
+}
+
+/** Returns the starts and the ends of one leader's partitions; null if it has stalled, so that it holds up no others. */
+function logBounds(cluster: Cluster, partitions: readonly TopicPartition[]) {
+  return cluster.bestEffort(async (brief) => {
+    const list = (at: 'beginning' | 'end') =>
+      listOffsets(
+        brief,
+        partitions.map((one) => ({ ...one, at })),
+      )
+    const [starts, ends] = await Promise.all([list('beginning'), list('end')])
+    return { starts, ends }
+  })
 }
 
 function overtakingOf({ committed, logStart, end }: PlacedOffset): Overtaking | undefined {
@@ -82,7 +106,7 @@ const waitingIn = ({ committed, logStart, end }: PlacedOffset): number =>
 
 type LagRow = DescribedLag['partitions'][number]
 
-/** Returns at most two warnings for each topic. */
+/** Returns at most three warnings for each topic. */
 function lagWarnings(offsets: readonly LagRow[]): string[] {
   return [...groupByTopic(offsets)].flatMap(([topic, rows]) => {
     const warn = (countIn: (row: LagRow) => number, text: (where: string, total: number) => string) => {
@@ -92,6 +116,10 @@ function lagWarnings(offsets: readonly LagRow[]): string[] {
         : [text(`${named('partition', partitions)} of ${topic}`, sumOf(rows, countIn))]
     }
     return [
+      ...warn(
+        ({ end }) => Number(end < 0),
+        (where) => `the end of ${where} is unknown, because no leader has responded`,
+      ),
       ...warn(
         ({ overtaken }) => overtaken?.deleted ?? 0,
         (where, total) =>

@@ -11,6 +11,7 @@ import { isCalendarDay, parseTime, parseTimeOrAge } from '../../base/times.ts'
 import { parseAmount, parseDuration, type Unit, unitAdvice } from '../../base/units.ts'
 import type { HostPort } from '../../config/listeners.ts'
 import { plainValues } from '../../config/plain-values.ts'
+import type { TopicSelection } from '../../operations/reset-offsets.ts'
 import type { TrimPosition } from '../../operations/trim/trim-topic.ts'
 import { nameRule, parseSeriesLabel } from '../../protocol/snapshot-series.ts'
 import { brokersPerHostMax } from '../supervisor/layout.ts'
@@ -163,12 +164,6 @@ export function collectHistory(text: string, previous: HistoryChoice | undefined
   )
     throw new InvalidArgumentError('Give either longest, or latest, or one PARTITION=ID for each partition.')
   return { ...previous, [partition]: id }
-}
-
-export interface TopicSelection {
-  readonly topic: string
-  /** undefined selects all. */
-  readonly partitions: readonly number[] | undefined
 }
 
 /** Collects NAME or NAME:0,1, as in kafka-consumer-groups.sh. */

@@ -1,13 +1,14 @@
 /** /api/groups: groups of all types, their lag, and resets of their offsets. */
 import type { Static } from '@sinclair/typebox'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
-import { type GroupDescription, KafkaError, type TopicPartition } from '../../../../client/client.ts'
-import { configOfEach, groupRows, partitionsOf } from '../../../../client/internal.ts'
+import { type GroupDescription, KafkaError } from '../../../../client/client.ts'
+import { configOfEach } from '../../../../client/internal.ts'
 import { Refused } from '../../../base/errors.ts'
-import { groupBy } from '../../../base/maps.ts'
-import type { ClusterReports, GroupPosition, GroupReport, ListedJob } from '../../../broker/status.ts'
+import type { GroupPosition, ListedJob } from '../../../broker/status.ts'
 import { lagAt, partitionLags } from '../../../machines/groups/partition-lags.ts'
 import { startOffsetOf } from '../../../machines/share-state/state.ts'
+import { describeLag } from '../../../operations/group-lag.ts'
+import { resetGroup } from '../../../operations/reset-offsets.ts'
 import { onGroup, onTopic } from '../../../protocol/acl.ts'
 import { queueConfig } from '../../../protocol/queues.ts'
 import { topicNameFault } from '../../../protocol/topic-name.ts'
@@ -19,7 +20,7 @@ import { HttpProblem } from '../problem.ts'
 import { serve } from '../serve.ts'
 import { deliveriesOf } from './deliveries.ts'
 import { lagSecondsOf } from './lag-seconds.ts'
-import { partitionsWithLeaders, readerOf, topicMetadataOf } from './leaders.ts'
+import { readerOf, topicMetadataOf } from './leaders.ts'
 import { pageByName } from './paging.ts'
 import { offsetsOf, sumIfKnown, type TopicOffsets } from './topic-offsets.ts'
 
@@ -27,12 +28,15 @@ export const groupTypeOf = ({ type }: { type: string }): Static<typeof GroupType
   type === 'consumer' || type === 'share' ? type : 'classic'
 
 export function groupRoutes(app: FastifyInstance, { clock, reports }: HttpContext): void {
-  const reportOrNotFound = (request: FastifyRequest<{ Params: { group: string } }>) =>
-    reportOf(request.params.group, reports).catch(async (error: unknown) => {
-      // Reports cannot tell an unknown group from a failover. This request fails with 404 for the former.
-      await readerOf(request).describeGroup(request.params.group)
-      throw error
-    })
+  async function reportOrNotFound(request: FastifyRequest<{ Params: { group: string } }>) {
+    const { group } = request.params
+    const [report] = (await reports.groups(null, group)).items
+    if (report !== undefined) return report
+    // Reports cannot tell an unknown group from a failover. This request fails with 404 for the former.
+    await readerOf(request).describeGroup(group)
+    const detail = `the coordinator of group '${group}' has not responded: try again`
+    throw new HttpProblem(503, 'Coordinator unavailable', detail, 'COORDINATOR_NOT_AVAILABLE')
+  }
 
   serve(app, groupApi['GET /api/groups'], 'per resource', async (request) => {
     const groups = await readerOf(request).listGroups()
@@ -43,7 +47,7 @@ export function groupRoutes(app: FastifyInstance, { clock, reports }: HttpContex
   serve(app, groupApi['GET /api/groups/:group'], needsGroup('Describe'), async (request) => {
     const described = await readerOf(request).describeGroup(request.params.group)
     const group = withVisibleAssignments(described, callerOf(request))
-    const partitions = await progressOf(group, request, reports)
+    const { partitions } = await describeLag(readerOf(request), group)
     const epochOf = (epoch: number) => (group.type === 'classic' ? null : epoch)
     const seconds = await lagSecondsOf(partitions, callerOf(request), clock)
     return {
@@ -56,7 +60,12 @@ export function groupRoutes(app: FastifyInstance, { clock, reports }: HttpContex
         memberEpoch: epochOf(memberEpoch),
         ...(group.type === 'consumer' && { targetAssignment }),
       })),
-      partitions: partitions.map((partition, i) => ({ ...partition, lagSeconds: seconds[i] ?? null })),
+      partitions: partitions.map(({ logStart, member, ...row }, i) => ({
+        ...row,
+        start: logStart,
+        memberId: member?.memberId ?? null,
+        lagSeconds: seconds[i] ?? null,
+      })),
     }
   })
 
@@ -126,22 +135,13 @@ export function groupRoutes(app: FastifyInstance, { clock, reports }: HttpContex
   })
 
   serve(app, groupApi['POST /api/groups/:group/reset-offsets'], needsGroup('Read'), async (request) => {
-    const { params, body } = request
-    if (body.topics !== undefined && body.partitions !== undefined)
+    const { topics, partitions, ...options } = request.body
+    if (topics !== undefined && partitions !== undefined)
       throw new HttpProblem(400, 'Invalid request', 'body has both topics and partitions: give one of them')
-    const admin = readerOf(request)
-    // Check the partitions first, because the client would wait for an unknown one to appear.
-    for (const [name, named] of groupBy(body.partitions ?? [], ({ topic }) => topic)) {
-      const topic = await topicMetadataOf(admin, name)
-      for (const { partition } of named) partitionsWithLeaders(topic, partition)
-    }
-    const resets = await admin.resetOffsets(params.group, body)
-    const topics = await topicOffsetsOf(resets, request, reports)
-    return resets.map((reset) => ({
-      ...reset,
-      start: topics.get(reset.topic)?.partitions[reset.partition]?.logStart ?? -1,
-      end: topics.get(reset.topic)?.partitions[reset.partition]?.highWatermark ?? -1,
-    }))
+    const selected =
+      topics?.map((topic) => ({ topic })) ??
+      partitions?.map(({ topic, partition }) => ({ topic, partitions: [partition] }))
+    return await resetGroup(readerOf(request), request.params.group, selected, options)
   })
 
   serve(app, groupApi['DELETE /api/groups/:group'], needsGroup('Delete'), async (request, reply) => {
@@ -208,76 +208,9 @@ function progressAt(groupType: string, position: GroupPosition, topic: TopicOffs
   return {
     partition: index,
     committed: offset,
-    start: topic?.partitions[index]?.logStart ?? -1,
     end: topic?.partitions[index]?.highWatermark ?? -1,
     lag: lag ?? -1,
   }
-}
-
-/** Returns the offsets by topic name, without topics that are deleted or that the caller may not describe. */
-async function topicOffsetsOf(
-  partitions: readonly TopicPartition[],
-  request: FastifyRequest,
-  reports: ClusterReports,
-): Promise<Map<string, TopicOffsets>> {
-  const names = new Set(partitions.map(({ topic }) => topic))
-  const all = names.size === 0 ? [] : await readerOf(request).listTopics({ internal: true })
-  const named = all.filter(({ name }) => names.has(name))
-  const { topics } = await offsetsOf(named, reports, callerOf(request).client)
-  return new Map([...topics.values()].map((topic) => [topic.metadata.name, topic]))
-}
-
-const committedAt = (index: number, offset: number): GroupPosition => ({
-  index,
-  endOffset: offset,
-  unfinished: [],
-})
-
-async function reportOf(groupId: string, reports: ClusterReports): Promise<GroupReport> {
-  const [report] = (await reports.groups(null, groupId)).items
-  if (report !== undefined) return report
-  const detail = `the coordinator of group '${groupId}' has not responded: try again`
-  throw new HttpProblem(503, 'Coordinator unavailable', detail, 'COORDINATOR_NOT_AVAILABLE')
-}
-
-/** A share group's positions come from its coordinator's report, which does not wait for partition leaders. */
-async function positionsOf(
-  { groupId, type }: GroupDescription,
-  request: FastifyRequest,
-  reports: ClusterReports,
-): Promise<{ topic: string; position: GroupPosition }[]> {
-  const admin = readerOf(request)
-  if (type !== 'share') {
-    const offsets = await admin.committedOffsets(groupId, { requireStable: false })
-    return offsets.map(({ topic, partition, offset }) => ({
-      topic,
-      position: committedAt(partition, offset),
-    }))
-  }
-  const [visible, report] = await Promise.all([
-    admin.listTopics({ internal: true }),
-    reportOf(groupId, reports),
-  ])
-  const positions = new Map(report.topics.map(({ topicId, partitions }) => [topicId, partitions]))
-  return visible.flatMap(
-    ({ name, topicId }) => positions.get(topicId)?.map((position) => ({ topic: name, position })) ?? [],
-  )
-}
-
-/** Returns the group's progress in every partition of the topics in which it has a position or an assignment. */
-async function progressOf(group: GroupDescription, request: FastifyRequest, reports: ClusterReports) {
-  const positions = (await positionsOf(group, request, reports)).map((one) => ({
-    ...one,
-    partition: one.position.index,
-  }))
-  const assigned = group.members.flatMap(({ assignment }) => assignment)
-  const topics = await topicOffsetsOf([...positions, ...assigned], request, reports)
-  const present = partitionsOf([...topics.values()].map(({ metadata }) => metadata))
-  return groupRows(group, positions, present).map(({ topic, partition, stored, member }) => ({
-    topic,
-    memberId: member?.memberId ?? null,
-    ...progressAt(group.type, stored?.position ?? committedAt(partition, -1), topics.get(topic)),
-  }))
 }
 
 /** A refusal of the coordinator is temporary. */

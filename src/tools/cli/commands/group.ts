@@ -1,7 +1,6 @@
 /** `lograft group ...` */
 
 import type {
-  Client,
   GroupDescription,
   GroupOffset,
   GroupType,
@@ -11,12 +10,12 @@ import type {
 } from '../../../../client/client.ts'
 import { groupByTopic, partitionName, partitionsOf } from '../../../../client/internal.ts'
 import { describeLag, totalLags } from '../../../operations/group-lag.ts'
+import { resetGroup, type TopicSelection } from '../../../operations/reset-offsets.ts'
 import { type ConfirmFlags, confirmOnCluster, willAsk } from '../confirm.ts'
 import { deleteEach } from '../delete-each.ts'
-import { CommandError, UsageError } from '../errors.ts'
+import { UsageError } from '../errors.ts'
 import { count, dashIfUnknown, named, nullIfUnknown } from '../format.ts'
 import { jobsOf, printJobs } from '../group-jobs.ts'
-import type { TopicSelection } from '../option-values.ts'
 import { print, printJson, printTable, printWarning } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
@@ -163,18 +162,14 @@ export function runGroupResetOffsets(group: string, flags: ResetOffsetsFlags): P
   if (to === undefined) throw new UsageError('group reset-offsets needs --to or --shift-by')
   return withClient(flags, async (client) => {
     const { topic: topics, type, dryRun = false } = flags
-    const options = {
-      to,
-      ...(topics !== undefined && { partitions: await selectedPartitions(client, topics) }),
-      ...(type !== undefined && { type }),
-    }
-    const isAsked = !dryRun && willAsk(flags)
-    const planned = isAsked ? await client.admin().resetOffsets(group, { ...options, dryRun: true }) : []
+    const reset = (dryRun: boolean) =>
+      resetGroup(client.admin(), group, topics, { to, dryRun, ...(type && { type }) })
+    const planned = !dryRun && willAsk(flags) ? await reset(true) : []
     if (planned.length > 0) {
       await printResets(planned)
       await confirmOnCluster(`reset these offsets of group ${group}?`, flags)
     }
-    const resets = await client.admin().resetOffsets(group, { ...options, dryRun })
+    const resets = await reset(dryRun)
     if (flags.json === true) {
       for (const { topic, partition, from, to: offset } of resets) {
         await printJson({ group, topic, partition, from: nullIfUnknown(from), to: offset, dryRun })
@@ -188,20 +183,6 @@ export function runGroupResetOffsets(group: string, flags: ResetOffsetsFlags): P
     }
     if (dryRun) await print('dry run: nothing was changed')
     return printResets(resets)
-  })
-}
-
-async function selectedPartitions(
-  client: Client,
-  selections: readonly TopicSelection[],
-): Promise<TopicPartition[]> {
-  const described = await client.admin().describeTopics(selections.map(({ topic }) => topic))
-  const byTopic = groupByTopic(partitionsOf(described))
-  return selections.flatMap(({ topic, partitions }) => {
-    const all = byTopic.get(topic) ?? []
-    const missing = partitions?.find((partition) => partition >= all.length)
-    if (missing !== undefined) throw new CommandError(`topic ${topic} has no partition ${missing}`)
-    return partitions?.map((partition) => ({ topic, partition })) ?? all
   })
 }
 
