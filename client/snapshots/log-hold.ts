@@ -1,7 +1,7 @@
-/** Makes a named snapshot consumer hold the log of a partition, and decides what follows if the brokers refuse that. */
+/** Makes a named snapshot consumer hold the log of a partition, and decides what follows if the brokers refuse a hold. */
 import { isSameSeries, type SeriesId, seriesLabel } from '../../src/protocol/snapshot-series.ts'
 import { asKafkaError, KafkaError } from '../base/errors.ts'
-import { partitionName } from '../base/partition.ts'
+import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { StateSource } from './partition-state.ts'
 import { alterSeries, describeSeries, isHoldDenied } from './series.ts'
@@ -32,24 +32,16 @@ export async function holdLog(cluster: Cluster, source: StateSource, terms: Hold
   const denial = await requestHold(cluster, source, series)
   if (denial === null) return
   // Reading has to work on a full disk, because the next snapshot may be what frees it.
-  const isLasting = denial.code !== 'KAFKA_STORAGE_ERROR'
-  if (isLasting && terms.saves) throw denial
+  if (terms.saves && denial.code !== 'KAFKA_STORAGE_ERROR') throw denial
   const protection = await protectionOf(cluster, source, series)
   if (protection === 'held') return
-  const problem = `${seriesLabel(series)} does not hold the log of ${partitionName(source)}`
-  if (isLasting && protection === 'exposed' && !allowUnheld)
-    throw new KafkaError(
-      denial.code,
-      `${problem}, so the snapshots of other names would delete records that it needs (${denial.message})`,
-      {
-        cause: denial,
-        advice:
-          'open this name once as a user with Write, in the primary cluster; or pass allowUnheld to read until the records are deleted',
-      },
-    )
+  if (protection === 'exposed' && !allowUnheld) {
+    const { why, advice } = describeExposure(source, series, denial)
+    throw new KafkaError(denial.code, why, { cause: denial, advice, retriable: denial.retriable })
+  }
   cluster.settings.logger.warn(
     { ...series, topic, partition, code: denial.code },
-    `consumer: ${problem} yet, and keeps trying: ${denial.message}`,
+    `consumer: ${seriesLabel(series)} does not hold the log of ${partitionName(source)} yet, and keeps trying: ${denial.message}`,
   )
   const retryAfter = ({ code }: KafkaError): void => {
     const delayMs = code === 'TOPIC_AUTHORIZATION_FAILED' ? unauthorizedRetryMs : retryMs
@@ -79,7 +71,12 @@ async function requestHold(cluster: Cluster, source: StateSource, id: SeriesId):
   }
 }
 
-async function protectionOf(cluster: Cluster, source: StateSource, id: SeriesId): Promise<Protection> {
+/** What becomes of the records that a name needs, after the brokers have refused its hold. */
+export async function protectionOf(
+  cluster: Cluster,
+  source: TopicPartition,
+  id: SeriesId,
+): Promise<Protection> {
   const topic = await findSnapshottedTopic(cluster, source)
   const hasOwn = (all: readonly SeriesId[]) => all.some((one) => isSameSeries(one, id))
   const { series } = await describeSeries(cluster, topic, source.partition)
@@ -88,4 +85,15 @@ async function protectionOf(cluster: Cluster, source: StateSource, id: SeriesId)
   // If the partition was added, the brokers extend the holds of the first one before they delete anything.
   const mayInherit = source.partition > 0 && hasOwn((await describeSeries(cluster, topic, 0)).series)
   return mayInherit ? 'unheld' : 'exposed'
+}
+
+export function describeExposure(source: TopicPartition, id: SeriesId, denial: KafkaError) {
+  const remedy =
+    denial.code === 'KAFKA_STORAGE_ERROR'
+      ? 'free disk space first'
+      : 'open this name once as a user with Write, in the primary cluster'
+  return {
+    why: `${seriesLabel(id)} does not hold the log of ${partitionName(source)}, so the snapshots of other names would delete records that it needs (${denial.message})`,
+    advice: `${remedy}; or pass allowUnheld to read until the records are deleted`,
+  }
 }

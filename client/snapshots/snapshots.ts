@@ -106,8 +106,8 @@ interface SnapshotReadOptions
    */
   readonly allowCompacted?: boolean
   /**
-   * Read under a name that holds no records and cannot begin to, as without Write or on a standby, although other names
-   * hold the log. The loop throws NoOffset when their snapshots delete records that it needs. By default it is refused.
+   * Read under a name that holds no records and cannot begin to, as without Write, on a standby or on a full disk, although other
+   * names hold the log. The loop throws NoOffset when their snapshots delete records that it needs. By default it is refused.
    */
   readonly allowUnheld?: boolean
 }

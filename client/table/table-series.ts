@@ -1,10 +1,10 @@
 /** A table's series of snapshots in each partition: finds it, checks that it belongs to this code, and holds the log. */
 import { crc32c } from '../../src/base/crc32c.ts'
-import { messageOf } from '../../src/base/errors.ts'
 import { isSameSeries, type SeriesId, seriesLabel } from '../../src/protocol/snapshot-series.ts'
 import { describeStalledHold } from '../../src/protocol/stalled-holds.ts'
-import { asKafkaError } from '../base/errors.ts'
+import { asKafkaError, type KafkaError } from '../base/errors.ts'
 import type { Cluster } from '../connection/cluster.ts'
+import { describeExposure, protectionOf } from '../snapshots/log-hold.ts'
 import {
   alterSeries,
   describeSeries,
@@ -17,6 +17,7 @@ import { findSnapshottedTopic, type SnapshottedTopic } from '../snapshots/snapsh
 import { readContent, type StoredSnapshot } from '../snapshots/stored-snapshots.ts'
 import { decodeHeader, type SnapshotHeader } from './snapshot-content.ts'
 import { fromText, toCanonicalText } from './state-text.ts'
+import { TableFailed } from './table-errors.ts'
 import type { StateText, TableModel } from './table-model.ts'
 import type { TableTopic } from './table-topic.ts'
 
@@ -36,8 +37,8 @@ export class TableSeries {
   /** By partition: the header that was read last. */
   readonly #headers = new Map<number, { readonly uploadId: string; readonly header: SnapshotHeader | null }>()
   #found: SnapshottedTopic | null = null
-  /** False after a denial, because every further attempt would add one to the broker's audit log. */
-  #mayHold = true
+  /** A denial that stands for all further holds, because each attempt would add one to the broker's audit log. */
+  #denial: KafkaError | null = null
 
   constructor(cluster: Cluster, model: TableModel, topic: TableTopic) {
     this.#cluster = cluster
@@ -88,12 +89,13 @@ export class TableSeries {
   }
 
   /**
-   * Holds the log, and returns whether the table may save. It warns if not.
+   * Holds the log. Returns null if the table may save, and otherwise the reason.
    * @param laterVersion the version whose events keep this one from saving, which the brokers tell operators
+   * @throws TableFailed if the snapshots of other code would delete events that this table needs
    */
-  async hold(listing: SeriesListing, action: 'open' | 'renew', laterVersion = 0): Promise<boolean> {
+  async hold(listing: SeriesListing, action: 'open' | 'renew', laterVersion = 0): Promise<KafkaError | null> {
     const { partition, own } = listing
-    const { every, keepHistory = false } = this.#model.settings.snapshot ?? {}
+    const { every, migrate, keepHistory = false } = this.#model.settings.snapshot ?? {}
     const exact = own !== undefined && isSameSeries(own, this.id) ? own : undefined
     const label = seriesLabel(this.id)
     const isForeign = Boolean(exact?.fingerprint) && !this.hasClaimed(exact)
@@ -102,11 +104,13 @@ export class TableSeries {
     const header = unclaimed === undefined ? null : await this.headerOf(unclaimed)
     const isAuthor = header?.version === this.id.version && this.objectionTo(header) === null
     if (isForeign && !isAuthor) {
-      this.#topic.warn(
-        `the snapshots ${label} belong to code with a different initial state, so this table saves none and does not ` +
-          'hold the log: give this table its own snapshot.name, or raise snapshot.version',
+      const conflict = new TableFailed(
+        this.#topic.name,
+        `the snapshots ${label} belong to code with a different initial state`,
+        'give this table its own snapshot.name, or raise snapshot.version',
       )
-      return false
+      if (listing.series.some(({ keepsHistory }) => keepsHistory)) return conflict
+      throw conflict
     }
     const keeper = listing.versions.findLast(({ keepsHistory }) => keepsHistory)
     if (keeper !== undefined && !keepHistory && every !== undefined && action === 'open')
@@ -121,32 +125,54 @@ export class TableSeries {
       adoptsIndexed: isAuthor,
       laterVersion,
     }
-    return await this.#alter(partition, action, { ...this.id, ...terms })
+    const denial = await this.#alter(partition, action, { ...this.id, ...terms })
+    const canMigrate =
+      migrate !== undefined && listing.versions.some(({ version }) => version < this.id.version)
+    if (denial !== null && action === 'open' && !canMigrate) await this.#checkUnheld(partition, denial)
+    return denial
   }
 
   /** A table without the option `snapshot` needs every event, and holds them under the default name. */
   async holdWithoutSnapshots(partition: number): Promise<void> {
     const { versions } = await this.list(partition)
-    if (versions.length === 0) await this.#alter(partition, 'hold', this.id)
+    const denial = versions.length === 0 ? await this.#alter(partition, 'hold', this.id) : null
+    if (denial !== null) await this.#checkUnheld(partition, denial)
   }
 
   async dispute(partition: number, disputedFrom: number): Promise<void> {
     await this.#alter(partition, 'hold', { ...this.id, disputedFrom })
   }
 
-  async #alter(partition: number, action: 'hold' | 'open' | 'renew', change: SeriesChange): Promise<boolean> {
+  /** @throws TableFailed if the table could never start again after the next snapshots of other names */
+  async #checkUnheld(partition: number, denial: KafkaError): Promise<void> {
+    const { topic, snapshot, allowUnheld } = this.#model.settings
+    const source = { topic, partition }
+    const protection = await protectionOf(this.#cluster, source, this.id)
+    if (protection === 'exposed' && allowUnheld !== true) {
+      const { why, advice } = describeExposure(source, this.id, denial)
+      throw new TableFailed(topic, why, advice, denial)
+    }
+    if (protection !== 'held' && snapshot !== undefined)
+      this.#topic.warn(`it does not hold the log yet: ${denial.message}`)
+  }
+
+  /** Resolves with the denial, or with null. */
+  async #alter(
+    partition: number,
+    action: 'hold' | 'open' | 'renew',
+    change: SeriesChange,
+  ): Promise<KafkaError | null> {
     const { name: topic, topicId } = this.#topic
-    const { snapshot } = this.#model.settings
-    if (!this.#mayHold) return false
+    if (this.#denial !== null) return this.#denial
     try {
       await alterSeries(this.#cluster, { topic, topicId, partition }, action, change)
-      return true
+      return null
     } catch (error) {
       if (!isHoldDenied(error)) throw error
-      this.#mayHold =
-        snapshot?.every !== undefined || asKafkaError(error).code !== 'TOPIC_AUTHORIZATION_FAILED'
-      if (snapshot !== undefined) this.#topic.warn(`it does not hold the log: ${messageOf(error)}`)
-      return false
+      const denial = asKafkaError(error)
+      const saves = this.#model.settings.snapshot?.every !== undefined
+      if (!saves && denial.code === 'TOPIC_AUTHORIZATION_FAILED') this.#denial = denial
+      return denial
     }
   }
 }

@@ -58,6 +58,11 @@ export interface EventTableOptions<S, E, K = string> extends TableOptions<S> {
   readonly evolve: (state: S, event: E, key: K) => NoInfer<S> | null
   /** Makes the table start from a snapshot. Without this option, the table needs every event since offset 0. */
   readonly snapshot?: TableSnapshotOptions<NoInfer<S>, NoInfer<E>>
+  /**
+   * Opens a table whose name holds no events and cannot begin to, as without Write, although other names hold the log. It
+   * cannot start again once their snapshots have deleted events. By default it is refused.
+   */
+  readonly allowUnheld?: boolean
 }
 
 export interface TableSnapshotOptions<S, E = unknown> {
@@ -80,7 +85,7 @@ export interface TableSnapshotOptions<S, E = unknown> {
    * folds it correctly. Older code fails the event's key. An event for which it returns nothing needs this `version`.
    */
   readonly minVersion?: (event: E) => number | undefined
-  /** Converts a key's state from a snapshot of the earlier `version`. The state has not passed `codec.decode`. It cannot delete the key. */
+  /** Converts a key's state from a snapshot of the earlier `version`. The state has not passed `codec.decode`. It cannot delete the key, so null is refused. */
   readonly migrate?: (state: never, version: number) => S
 }
 
@@ -91,7 +96,7 @@ export interface TableCallOptions extends CallOptions {
 
 type AllOptions = EventTableOptions<unknown, unknown, unknown>
 
-export interface TableSettings extends TableOptions<unknown> {
+export interface TableSettings extends TableOptions<unknown>, Pick<AllOptions, 'allowUnheld'> {
   readonly topic: string
   readonly type: TopicType
   readonly bytesMax: number
@@ -107,6 +112,7 @@ const optionNames = [
   'initial',
   'evolve',
   'snapshot',
+  'allowUnheld',
   'partitions',
   'replicationFactor',
   'configs',
@@ -127,6 +133,7 @@ export function tableSettingsOf(topic: string, type: TopicType, options: Partial
   if (snapshot !== undefined) checkSnapshotOptions(snapshot)
   const { name = defaultName, every, version = 1, minVersion, migrate } = snapshot ?? {}
   checkBoolean('isolateKeys', options.isolateKeys ?? false)
+  checkBoolean('allowUnheld', options.allowUnheld ?? false)
   for (const [option, value] of Object.entries({
     bytesMax,
     pendingMax,

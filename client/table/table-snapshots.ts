@@ -196,7 +196,7 @@ export class TableSnapshots {
     const series = this.#series
     const listing = await series.list(partition)
     const later = this.#laterVersion(state, listing)
-    const isHeld = await series.hold(listing, 'renew', later)
+    const denial = await series.hold(listing, 'renew', later)
     if (later > 0) {
       const why =
         later === writers.highestVersion
@@ -207,7 +207,7 @@ export class TableSnapshots {
           'The log grows until you deploy that version, or a later one that understands its events',
       )
     }
-    if (!isHeld) throw new Error(`this table does not hold the name ${seriesLabel(series.id)}`)
+    if (denial !== null) throw denial
     const isListed = listing.own !== undefined && isSameSeries(listing.own, series.id)
     return isListed ? listing : await series.list(partition)
   }

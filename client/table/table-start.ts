@@ -54,7 +54,7 @@ export class TableStart {
       }),
     )
     await mapConcurrently(started, async ({ listing, disputes }) => {
-      const isHeld = await this.#series.hold(listing, 'open')
+      const isHeld = (await this.#series.hold(listing, 'open')) === null
       // Neither code can tell which is right, so the dispute keeps the events for both.
       if (isHeld && disputes && this.#model.settings.snapshot?.every !== undefined)
         await this.#series.dispute(listing.partition, 0)
@@ -154,9 +154,7 @@ export class TableStart {
         const key = isPromise(decoded) ? await decoded : decoded
         const migrated = migrate && synchronous('migrate', migrate(fromText(saved) as never, version))
         if (migrate !== null && migrated === null)
-          model.warnOnce(
-            "migrate has returned null, which becomes the key's state: only evolve deletes a key",
-          )
+          throw new Error('migrate has returned null, but only evolve can delete a key')
         const text = migrate === null ? saved : model.textOf(migrated)
         if (text === undefined) throw new Error('migrate has returned undefined')
         check(state, key)

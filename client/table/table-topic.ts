@@ -1,5 +1,6 @@
 /** A table's topic: creates it, and checks that it keeps the state and is still the same topic. */
 
+import { tableStorageConfigs } from '../../src/protocol/table-configs.ts'
 import { describeConfigs, plainConfigs } from '../admin/admin-configs.ts'
 import { describeFeatures, findFeatureLevel } from '../admin/admin-features.ts'
 import { createTopicsChecked } from '../admin/admin-topics.ts'
@@ -16,14 +17,6 @@ type Configs = { readonly [name: string]: string }
 const dayMs = 86_400_000
 const undoConfig = 'lograft.snapshot.undo.ms'
 const initialPartitionsConfig = 'lograft.initial.partitions'
-const checkedConfigs = [
-  'cleanup.policy',
-  'retention.ms',
-  'retention.bytes',
-  'delete.retention.ms',
-  undoConfig,
-  initialPartitionsConfig,
-]
 
 export class TableTopic {
   readonly name: string
@@ -64,7 +57,7 @@ export class TableTopic {
     if (!this.#mayDescribeConfigs) return
     const { name } = this
     try {
-      const found = await describeConfigs(this.#cluster, { type: 'topic', name }, checkedConfigs)
+      const found = await describeConfigs(this.#cluster, { type: 'topic', name }, tableStorageConfigs)
       const configs: Configs = Object.fromEntries(found.map(({ name, value }) => [name, value ?? '']))
       this.hazard = hazardOf(this.#settings, configs)
       this.initialPartitions = Number(configs[initialPartitionsConfig]) || undefined
@@ -74,7 +67,7 @@ export class TableTopic {
         : Infinity
     } catch (error) {
       if (asKafkaError(error).code !== 'TOPIC_AUTHORIZATION_FAILED') throw error
-      // Every further attempt would add a denial to the broker's audit log.
+      // Apache Kafka and brokers of 0.10 require DescribeConfigs. Every further attempt would add a denial to their audit log.
       this.#mayDescribeConfigs = false
       this.warn('its retention cannot be checked, because this user lacks DescribeConfigs on the topic')
     }

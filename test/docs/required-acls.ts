@@ -31,7 +31,7 @@ export const requiredAcls: Readonly<Record<string, string>> = {
   DescribeBalancer: 'Describe on the cluster',
   DescribeClientQuotas: 'DescribeConfigs on the cluster',
   DescribeCluster: 'nothing',
-  DescribeConfigs: 'DescribeConfigs on each topic or group; on the cluster for other resources. Write on a topic suffices for the configs that the option `deadLetter` checks',
+  DescribeConfigs: 'DescribeConfigs on each topic or group; on the cluster for other resources. Write on a topic suffices for the configs that the option `deadLetter` checks, and Read for those that a table checks',
   DescribeGroups: 'Describe on each group',
   DescribeJobs: 'Describe on the group; topics without Describe are omitted',
   DescribeLogDirs: 'Describe on the cluster',

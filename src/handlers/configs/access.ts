@@ -1,10 +1,12 @@
 /** The access that the APIs for settings require. @source Kafka's ConfigHelper and ControllerApis */
+import { initialPartitionsConfig } from '../../config/topic-table.ts'
 import { type AclOperation, onCluster, onGroup, onTopic, type Permission } from '../../protocol/acl.ts'
 import { AlterConfigs } from '../../protocol/apis/alter-configs.ts'
 import { DescribeConfigs } from '../../protocol/apis/describe-configs.ts'
 import { IncrementalAlterConfigs } from '../../protocol/apis/incremental-alter-configs.ts'
 import { ListConfigResources } from '../../protocol/apis/list-config-resources.ts'
 import { keepPendingConfig, letterStorageConfigs } from '../../protocol/queues.ts'
+import { tableStorageConfigs } from '../../protocol/table-configs.ts'
 import { accessTo, type GuardContext } from '../access.ts'
 import type { ErrorFields } from '../request-parts.ts'
 import { resourceType } from './config-resource.ts'
@@ -38,19 +40,23 @@ const refused = (error: ErrorFields, { resourceType, resourceName }: Resource) =
 })
 
 /**
- * A writer of dead letters may learn whether the topic keeps them. The request has to name lograft's config for that,
- * so that Kafka's tools are denied as they are by Kafka.
+ * A writer of dead letters may learn whether the topic keeps them, and a reader whether it keeps a table's state. The
+ * request has to name a config of lograft for that, so that Kafka's tools are denied as they are by Kafka.
  */
 function toDescribe(
   resource: Resource & { readonly configurationKeys: readonly string[] | null },
 ): Permission {
   const permission = onResource('DescribeConfigs', resource)
   const keys = resource.configurationKeys ?? []
-  const asksOfLetters =
+  const asks = (required: string, allowed: readonly string[]): boolean =>
     resource.resourceType === resourceType.topic &&
-    keys.includes(keepPendingConfig) &&
-    keys.every((key) => letterStorageConfigs.includes(key))
-  return asksOfLetters ? { ...permission, or: onTopic('Write', resource.resourceName) } : permission
+    keys.includes(required) &&
+    keys.every((key) => allowed.includes(key))
+  if (asks(keepPendingConfig, letterStorageConfigs))
+    return { ...permission, or: onTopic('Write', resource.resourceName) }
+  if (asks(initialPartitionsConfig, tableStorageConfigs))
+    return { ...permission, or: onTopic('Read', resource.resourceName) }
+  return permission
 }
 
 export const describeConfigsAccess = accessTo(DescribeConfigs).each(

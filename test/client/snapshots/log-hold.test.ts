@@ -68,3 +68,17 @@ for (const [cause, code] of [
       t.match(await consumer[Symbol.asyncIterator]().next(), { value: { offset: 0 } })
     }),
   )
+
+t.test('a new name does not read while a full disk refuses its hold and other names hold the log', (t) =>
+  simulated({ summary: false, topics }, async ({ client, cluster }) => {
+    const open = async (name: string) => (await client.snapshots.consumer({ ...reading, name })).close()
+    await open('other')
+    cluster.faults.failRequests({ api: 'AlterSnapshots', error: 'KAFKA_STORAGE_ERROR' })
+    await t.resolves(open('other'))
+    await t.rejects(open('new'), {
+      code: 'KAFKA_STORAGE_ERROR',
+      message: /other names would delete/,
+      retriable: true,
+    })
+  }),
+)

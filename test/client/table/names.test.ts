@@ -173,11 +173,14 @@ test('a different evolve under the same name deletes nothing until its snapshot 
   t.strictSame(await cluster.records(topic), [])
 })
 
-test('code with a different initial state under the same name saves nothing', async (t, stage) => {
+test('a different initial state under the same name needs the history, and saves nothing', async (t, stage) => {
   const { client, cluster, logged } = stage
   const options = { ...trimming, snapshot: { every: 100 } }
+  const other = { snapshot: { every: 1 }, initial: () => 7 }
   await add(client, options, 50, 50)
-  t.equal(await add(client, { snapshot: { every: 1 }, initial: () => 7 }), 107)
+  await t.rejects(add(client, other), { code: 'TABLE_FAILED', message: /different initial state/ })
+  await add(client, { snapshot: { name: 'audit', keepHistory: true } })
+  t.equal(await add(client, other), 107)
   t.match(logged.join(), /belong to code with a different initial state/)
   t.strictSame(await client.snapshots.list(topic), [])
   await cluster.clock.advance('2d')

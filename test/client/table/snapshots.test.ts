@@ -107,15 +107,14 @@ test('after a trim, new code migrates, and old code runs on with its own snapsho
   t.equal(await addOne(client, second), 400)
 })
 
-test('null from migrate is a state, and causes a warning', async (t, { client, logged }) => {
+test('null from migrate is refused, because it would not delete the key', async (t, { client }) => {
   await addOne(client, { ...first, ...trimming })
-  const stock = await client.table(topic, {
+  const opening = client.table(topic, {
     initial: (): number | null => 0,
     evolve: (count: number | null) => count,
     snapshot: snapshotOf({ version: 2, migrate: () => null }),
   })
-  t.strictSame([...stock], [['lamp', null]])
-  t.equal(logged.filter((message) => message.includes('migrate has returned null')).length, 1)
+  await t.rejects(opening, { code: 'TABLE_FAILED', message: /migrate has returned null/ })
 })
 
 test('old code deletes no newer events, even before the first newer snapshot', async (t, { client }) => {

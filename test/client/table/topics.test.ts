@@ -158,7 +158,7 @@ t.test('a user with only Read loads a table from its snapshot, and cannot write'
     mayHaveSucceeded: false,
   })
   t.equal(view.get('lamp'), 2)
-  t.match(warnings[0], /lacks DescribeConfigs/)
+  t.strictSame(warnings, [])
 })
 
 test('latest values of an unknown partitioner can be read, unless a key is in two partitions', async (t, {
