@@ -17,8 +17,9 @@ import {
   type SelectionFlags,
 } from '../../../operations/dead-letters/selection.ts'
 import type { ReplayOutcome } from '../../../operations/dead-letters/sender.ts'
-import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
-import { CommandError } from '../errors.ts'
+import { defaultDeadLetterTopic } from '../../../protocol/queues.ts'
+import { type ConfirmFlags, confirmOnCluster, willAsk } from '../confirm.ts'
+import { CommandError, UsageError } from '../errors.ts'
 import { count, visibleJson } from '../format.ts'
 import { storedRecordToJson } from '../record-format.ts'
 import { interruptSignal, isOutputClosed, print, printJson, printMessage, printTable } from '../terminal.ts'
@@ -124,6 +125,19 @@ function rowOf(one: Listed): string[] {
   ]
 }
 
+/**
+ * Any writer of the dead-letter topic can forge a destination, and so write with the rights of whoever replays. A script
+ * therefore has to name its destinations or its records. The queue of `dlq.NAME` is named already.
+ */
+function requireOrigin({ topic, destinations }: ReplayPlan, flags: ReplayFlags): void {
+  if (flags.origin !== undefined || flags.record !== undefined || willAsk(flags)) return
+  const unnamed = [...destinations.keys()].find((name) => defaultDeadLetterTopic(name) !== topic)
+  if (unnamed !== undefined)
+    throw new UsageError(
+      `nothing was replayed, because records would go to topic ${unnamed}, which any writer of ${topic} may have forged: name each expected topic with --origin`,
+    )
+}
+
 export function runDeadLetterReplay(topic: string, flags: ReplayFlags): Promise<void> {
   return withClient(flags, async (client) => {
     const plan = await planReplay(client, topic, flags)
@@ -145,6 +159,7 @@ export function runDeadLetterReplay(topic: string, flags: ReplayFlags): Promise<
         )
       return
     }
+    requireOrigin(plan, flags)
     for (const { destination, records } of rows)
       printMessage(`${count(records, 'record')} will go to topic ${destination}.`)
     if (sendable > 0) await confirmOnCluster(`replay ${count(sendable, 'record')}?`, flags)

@@ -34,7 +34,8 @@ A dead letter that has only headers needs its original, and is skipped if that i
 Dead letters stay in their topic, and are marked as replayed in the group lograft.replays.TOPIC.
 A replay leaves out the marked ones, and so continues an interrupted replay.
 
-The destination comes from headers that any writer of TOPIC can forge. In a script, give --origin.
+The destination comes from headers that any writer of TOPIC can forge. So a script, or --yes, needs
+--origin or --record, unless all records return from dlq.NAME to NAME.
 The exit code is 1 unless every selected record was replayed.`,
     )
     .action(async (topic, options) => (await load()).runDeadLetterReplay(topic, options))

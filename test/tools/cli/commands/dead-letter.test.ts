@@ -63,7 +63,7 @@ t.test("a consumer's dead letters are listed, and return byte for byte", async (
   t.strictSame(await json('dead-letter', 'replay', 'orders-failed', '--dry-run'), [
     { destination: 'orders', records: 2 },
   ])
-  t.match(await attempt('orders-failed'), {
+  t.match(await attempt('orders-failed', '--origin', 'orders'), {
     code: 0,
     stdout: 'replayed to orders 2:3',
     stderr: '2 records will go to topic orders',
@@ -88,13 +88,22 @@ t.test('records are selected, and aborted, truncated and misdirected ones are no
   t.match(await attempt('mails-failed', '--record', '4'), { code: 2, stderr: 'PARTITION:OFFSET' })
   t.match(await attempt('mails-failed', '--origin', 'mials'), { code: 1, stderr: /--origin: .*mials/ })
   await attempt('mails-failed', '--record', '0:1')
-  await attempt('mails-failed', '--reason', 'bounce')
+  await attempt('mails-failed', '--origin', 'mails', '--reason', 'bounce')
   t.match(await attempt('mails-failed', '--origin', 'mails', '--from', '1', '--again'), {
     code: 1,
     stdout: '0:2 skipped',
     stderr: 'replayed 1 of 2',
   })
   t.strictSame(await valuesOf('mails'), ['late', 'Bounced', 'late'])
+})
+
+t.test('a script does not send a record to a topic that only its headers name', async (t) => {
+  await client.admin().createTopics(['greetings', 'dlq.greetings', 'payouts'].map((name) => ({ name })))
+  await producer.send({ ...letter('greetings', 'hello'), topic: 'dlq.greetings' })
+  t.match(await attempt('dlq.greetings'), { code: 0, stderr: 'Replayed 1 record' })
+  await producer.send({ ...letter('payouts', 'forged'), topic: 'dlq.greetings' })
+  t.match(await attempt('dlq.greetings', '--yes'), { code: 2, stderr: /topic payouts.*--origin/s })
+  t.strictSame(await valuesOf('payouts'), [])
 })
 
 t.test('with a group, an interrupted replay continues, and a repeated one sends nothing', async (t) => {
@@ -105,13 +114,14 @@ t.test('with a group, an interrupted replay continues, and a repeated one sends 
   const interrupt = new AbortController()
   for await (const _ of replay(
     client,
-    await planReplay(client, 'jobs-failed', { resumeAs: 'replay' }),
+    await planReplay(client, 'jobs-failed', { resumeAs: 'replay', origin: ['jobs'] }),
     interrupt.signal,
   ))
     interrupt.abort()
   t.ok((await valuesOf('jobs')).length <= 500)
-  t.equal((await attempt('jobs-failed', '--resume-as', 'replay')).code, 0)
-  t.match(await attempt('jobs-failed', '--resume-as', 'replay'), { code: 0, stderr: 'Replayed 0 records' })
+  const resume = () => attempt('jobs-failed', '--origin', 'jobs', '--resume-as', 'replay')
+  t.equal((await resume()).code, 0)
+  t.match(await resume(), { code: 0, stderr: 'Replayed 0 records' })
   t.equal((await valuesOf('jobs')).sort().join(), values.sort().join())
 })
 
@@ -119,7 +129,7 @@ async function workOffHeaderOnlyLetters(t: Test, address: string): Promise<void>
   await using own = new Client({ bootstrap: address })
   const commands = commandsFor(address)
   const replayWith = (...words: string[]) =>
-    lograft(['dead-letter', 'replay', 'work-failed', ...words, '--bootstrap', address])
+    lograft(['dead-letter', 'replay', 'work-failed', '--origin', 'work', ...words, '--bootstrap', address])
   const pending = (...words: string[]) =>
     commands.json('dead-letter', 'list', 'work-failed', '--pending', ...words)
   await own.producer().sendAll(['a', 'b', 'c'].map((value) => ({ topic: 'work', partition: 0, value })))
@@ -161,7 +171,8 @@ t.test(
 t.test('a group refuses flags whose records it may have passed', async (t) => {
   await create('bills')
   await producer.sendAll([letter('bills', 'late'), letter('bills', 'bounced')])
-  const withGroup = (...words: string[]) => attempt('bills-failed', '--resume-as', 'bills', ...words)
+  const withGroup = (...words: string[]) =>
+    attempt('bills-failed', '--origin', 'bills', '--resume-as', 'bills', ...words)
   t.match(await withGroup('--reason', 'bounced'), { code: 0, stdout: '0:1 replayed' })
   t.match(await withGroup(), { code: 1, stderr: 'a different --origin, --failed-by or --reason' })
   t.match(await withGroup('--reason', 'bounced', '--failed-by', 'a'), { code: 1, stderr: 'a different' })
@@ -174,17 +185,18 @@ t.test('a group stays at a rejected record, and sends none of those after it', a
     .admin()
     .createTopics([{ name: 'keyed', configs: { 'cleanup.policy': 'compact' } }, { name: 'plain' }])
   await producer.sendAll([letter('keyed', 'no key'), letter('keyed', 'next', { topic: 'plain' })])
-  t.match(await attempt('keyed-failed', '--resume-as', 'keyed', '--overwrite'), {
+  const selection = ['--resume-as', 'keyed', '--origin', 'keyed', '--origin', 'plain']
+  t.match(await attempt('keyed-failed', ...selection, '--overwrite'), {
     code: 1,
     stdout: '0:0 failed',
   })
   t.match(
-    await json('dead-letter', 'list', 'keyed-failed', '--resume-as', 'keyed'),
+    await json('dead-letter', 'list', 'keyed-failed', ...selection),
     whole([{ offset: 0, deadLetter: { topic: 'keyed' } }, { offset: 1 }]),
   )
   t.strictSame(await valuesOf('plain'), [])
   await run('group', 'reset-offsets', 'keyed', '--topic', 'keyed-failed:0', '--to', '1')
-  t.match(await attempt('keyed-failed', '--resume-as', 'keyed', '--overwrite'), {
+  t.match(await attempt('keyed-failed', ...selection, '--overwrite'), {
     code: 0,
     stdout: '0:1 replayed',
   })
@@ -227,7 +239,7 @@ t.test('a share group selects records, but stores no position', async (t) => {
     code: 1,
     stderr: 'workers is a share group',
   })
-  await attempt('tasks-failed', '--failed-by', 'workers')
+  await attempt('tasks-failed', '--origin', 'tasks', '--failed-by', 'workers')
   t.strictSame(await valuesOf('tasks'), ['workers'])
 })
 
@@ -237,7 +249,7 @@ t.test('a group continues without a warning after its topic was emptied', async 
   await client.admin().resetOffsets('notes', { topics: ['notes-failed'], to: 0 })
   await client.admin().deleteRecords([{ topic: 'notes-failed', partition: 0, before: 1 }])
   await producer.send(letter('notes', 'new'))
-  const { stdout, stderr } = await attempt('notes-failed', '--resume-as', 'notes')
+  const { stdout, stderr } = await attempt('notes-failed', '--origin', 'notes', '--resume-as', 'notes')
   t.match(stdout, '0:1 replayed')
   t.notMatch(stderr, 'offsetReset')
 })
