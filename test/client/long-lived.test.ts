@@ -29,7 +29,7 @@ t.test('a finished loop releases its connection and signal, and the consumer sta
     const { signal } = new AbortController()
     const held = () => ({ connections, listeners: getEventListeners(signal, 'abort').length })
     const released = { connections: 1, listeners: 0 }
-    const consumer = client.consumer({ ...whole, signal })
+    const consumer = client.consumer({ ...wholeTopic, signal })
     t.same(await valuesOf(consumer), ['0', '1', '2'])
     t.same(held(), released)
     await consumer.commit()
@@ -51,7 +51,7 @@ t.test('the client and the signal also close what is idle', async (t) => {
     for (const producer of [idle, busy]) await producer.send({ topic: 'jobs', value: 'early' })
     const controller = new AbortController()
     const [aborted, closed] = [
-      client.consumer({ ...whole, signal: controller.signal }),
+      client.consumer({ ...wholeTopic, signal: controller.signal }),
       client.consumer(wholeTopic),
     ]
     for (const consumer of [aborted, closed]) {
@@ -71,11 +71,11 @@ t.test('the client and the signal also close what is idle', async (t) => {
 t.test('a consumer that must keep something after its loop warns once', async (t) => {
   await simulated({}, async ({ client, send, sleep, logged }) => {
     await send(3)
-    const closed = client.consumer({ ...whole, groupId: 'closed' })
+    const closed = client.consumer({ ...wholeTopic, groupId: 'closed' })
     await valuesOf(closed)
     await closed.close()
-    const member = client.consumer({ ...whole, groupId: 'billing', autoCommit: false })
-    const endless = client.consumer({ ...whole, stopAtEnd: false })
+    const member = client.consumer({ ...wholeTopic, groupId: 'billing', autoCommit: false })
+    const endless = client.consumer({ ...wholeTopic, stopAtEnd: false })
     for (let round = 0; round < 2; round++) {
       await valuesOf(member)
       for await (const _ of endless) break
@@ -94,12 +94,12 @@ t.test('a consumer that must keep something after its loop warns once', async (t
 t.test('a forgotten member is reported as soon as its successor joins the group', async (t) => {
   await simulated({}, async ({ client, send, sleep, logged }) => {
     await send(3)
-    await valuesOf(client.consumer({ ...whole, groupId: 'billing' }))
-    const unrelated = client.consumer({ ...whole, groupId: 'shipping' })
+    await valuesOf(client.consumer({ ...wholeTopic, groupId: 'billing' }))
+    const unrelated = client.consumer({ ...wholeTopic, groupId: 'shipping' })
     await valuesOf(unrelated)
     await unrelated.close()
     t.strictSame(logged, [])
-    const successor = valuesOf(client.consumer({ ...whole, groupId: 'billing' }))
+    const successor = valuesOf(client.consumer({ ...wholeTopic, groupId: 'billing' }))
     await sleep(1)
     t.match(logged, whole([/other members of group billing cannot read: close\(\)/]))
     await successor

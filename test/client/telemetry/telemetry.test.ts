@@ -66,7 +66,7 @@ t.test('a send and its handler have the spans and metrics of the conventions', a
   await failure(producer.send({ topic: 'orders', partition: 9, key: Buffer.from([0xff]), value: null }))
   const seen: unknown[] = []
   const typed = client.typed({ orders: { value: json() } })
-  await typed.consumer({ ...whole, groupId: 'billing' }).run(async () => {
+  await typed.consumer({ ...wholeTopic, groupId: 'billing' }).run(async () => {
     await Promise.resolve()
     seen.push(idOf(api.trace.getActiveSpan()), api.propagation.getActiveBaggage()?.getEntry('tenant')?.value)
   })
@@ -114,7 +114,7 @@ t.test('retries and the dead letter stay in the trace of their record', async (t
   const [{ client, producer }, sdk] = [await start(t), startSdk(t)]
   await producer.send(order)
   const consumer = client.consumer({
-    ...whole,
+    ...wholeTopic,
     retryDelayMs: 0,
     deadLetter: { topic: 'bills', deliveriesMax: 2 },
   })
@@ -159,7 +159,7 @@ t.test('the handler of a share consumer continues the trace', async (t) => {
 t.test('polls and commits have spans and durations, with their errors', async (t) => {
   const [{ cluster, client, producer }, sdk] = [await start(t), startSdk(t)]
   await producer.sendAll([order, order])
-  const consumer = client.consumer({ ...whole, groupId: 'billing', batchRecordsMax: 1 })
+  const consumer = client.consumer({ ...wholeTopic, groupId: 'billing', batchRecordsMax: 1 })
   const job = await api.trace.getTracer('test').startActiveSpan('job', async (span) => {
     for await (const { records } of consumer.batches()) {
       if (records[0]?.offset !== 0) continue
@@ -209,7 +209,7 @@ t.test('polls and commits have spans and durations, with their errors', async (t
 t.test('a batch of transform links its records, and is the parent of what it sends', async (t) => {
   const [{ client, producer }, sdk] = [await start(t), startSdk(t)]
   await producer.sendAll([order, order])
-  const consumer = client.consumer({ ...whole, groupId: 'billing', autoCommit: false })
+  const consumer = client.consumer({ ...wholeTopic, groupId: 'billing', autoCommit: false })
   await client
     .producer({ transactionalId: 'billing' })
     .transform(consumer, (_, transaction) => void transaction.send({ topic: 'bills', value: 'both' }))
