@@ -80,7 +80,7 @@ t.test('a clone is refused by a broker that shares no quorum with the original',
   run(async (cluster) => {
     // Hide the original, which the clone would otherwise find before it dials anyone.
     cluster.net.cut('other6', 'n6')
-    for (const id of [1, 2, 3]) cluster.net.cut('other6', `n${id}`)
+    for (const id of [1, 2, 3, 4]) cluster.net.cut('other6', `n${id}`)
     void cluster.cloneOf(6).start()
     await cluster.pass(15_000)
     t.match(cluster.eventsOf(5, 'peer.refused').at(-1), { message: /second process with node id 6/ })
