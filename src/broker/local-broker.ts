@@ -460,7 +460,7 @@ export class LocalBroker implements Broker {
       isOutOfSpace: (id) => this.isOutOfSpace(id),
     })
     this.logCleaner = new LogCleaner({
-      clock, loopBudget, settings, image, memoryBytes, partitions, removalOffsets, recompressionThread, onEvent,
+      clock, loopBudget, settings, image, memoryBytes, partitions, removalOffsets, recompressionThread, space, onEvent,
       timeOf: (partition) => this.retention.timeOf(partition),
     })
     this.#reclaimer = new Reclaimer({

@@ -111,7 +111,7 @@ export const table = {
   'log.cleaner.io.max.bytes.per.second': row(
     'double',
     unlimited,
-    'How fast logs are compacted: the bytes that are read and written, per second. Lower it when compaction slows clients down; -1 for no limit.',
+    'How fast logs are compacted: the bytes that are read and written, per second. Compaction leaves CPU time to clients by itself, so lower this only for a slow disk; -1 for no limit.',
     { min: 1, negative: unlimited, scope: 'dynamic' },
   ),
   'producer.id.expiration.ms': int(

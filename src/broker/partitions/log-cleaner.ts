@@ -1,6 +1,7 @@
 /**
  * Compacts the logs of topics with `cleanup.policy=compact`, one at a time, the dirtiest first. Every replica
  * does this for itself, but removes tombstones and markers only below its removal offset (removal-offsets.ts).
+ * compaction-pace.ts decides how fast it works.
  * @source org.apache.kafka.storage.internals.log.LogCleanerManager#grabFilthiestCompactedLog
  */
 
@@ -23,6 +24,8 @@ import type { RecompressionOutcome, RecompressionTask } from '../../records/reco
 import type { SpaceState } from '../../replica/replica-space.ts'
 import { HorizonClock } from '../clocks/horizon-clock.ts'
 import { isAgeInDoubt, type PartitionTime } from '../clocks/segment-ages.ts'
+import { compactionDeadlineMs } from './compaction-pace.ts'
+import { CompactionPacer, type CompactionPacerOptions } from './compaction-pacer.ts'
 import type { CompactionTotals } from './compaction-totals.ts'
 import type { HostedPartitions } from './hosted-partitions.ts'
 import { isInternalTopic } from './internal-topics.ts'
@@ -31,10 +34,10 @@ import type { RemovalOffsets } from './removal-offsets.ts'
 
 export type RecompressionThread = Pick<WorkerThread<RecompressionTask, RecompressionOutcome>, 'run' | 'close'>
 
-export interface LogCleanerOptions {
+export interface LogCleanerOptions extends CompactionPacerOptions {
   readonly clock: Clock
   readonly timeOf: (partition: Partition) => PartitionTime
-  readonly loopBudget: LoopBudget
+  readonly loopBudget: Pick<LoopBudget, 'nextTurn' | 'yieldIfSpent'>
   readonly settings: Settings
   readonly image: Readonly<ClusterState>
   /** The memory that this process may use. */
@@ -44,6 +47,16 @@ export interface LogCleanerOptions {
   /** Absent: large batches are compressed on the event loop, too. */
   readonly recompressionThread?: RecompressionThread | undefined
   readonly onEvent: (event: BrokerEvent) => void
+}
+
+/** The part of a log that is not compacted yet, including the segments that compaction may not touch now. */
+interface DirtyLog {
+  readonly partition: Partition
+  readonly isDue: boolean
+  readonly dirtyRatio: number
+  readonly bytes: number
+  /** The `compactionDeadlineMs`, by the monotonic clock. */
+  readonly deadlineMs: number
 }
 
 /** The delay before a failed compaction of a partition is retried. */
@@ -60,6 +73,7 @@ const pauseMsMin = 10
 
 export class LogCleaner extends BackgroundLoop {
   readonly #options: LogCleanerOptions
+  readonly #pacer: CompactionPacer
   readonly #rounds = new Semaphore(1)
   /**
    * The partitions whose compaction has failed, each with the monotonic time of the next attempt. If the disk fills up
@@ -85,6 +99,7 @@ export class LogCleaner extends BackgroundLoop {
   constructor(options: LogCleanerOptions) {
     super(options.clock)
     this.#options = options
+    this.#pacer = new CompactionPacer(options, this.scope)
   }
 
   override start(): void {
@@ -117,34 +132,49 @@ export class LogCleaner extends BackgroundLoop {
   }
 
   async #round(): Promise<boolean> {
+    const logs = await this.#findDirty()
+    const due = logs.filter(({ isDue }) => isDue).sort((one, other) => other.dirtyRatio - one.dirtyRatio)
+    // A log that becomes due has to wait for this round too, so its deadline counts. One that is late but not due is
+    // held back by an open transaction or by `min.compaction.lag.ms`, so speed would not help it.
+    const nowMs = this.#options.clock.monotonic()
+    const waiting = new Set(
+      logs
+        .filter(({ isDue, deadlineMs }) => isDue || deadlineMs > nowMs)
+        .sort((one, other) => one.deadlineMs - other.deadlineMs),
+    )
+    this.#pacer.beginRound(logs.reduce((sum, { bytes }) => sum + bytes, 0))
     let hasCleaned = false
     // Compact every due partition once before looking again, so that a busy topic cannot starve the others.
-    for (const partition of await this.#findDue()) {
+    for (const log of due) {
+      const { partition } = log
+      const [earliest = log] = waiting
+      this.#pacer.deadlineMs = earliest.deadlineMs
       const isDue = !this.scope.isCancelled && !partition.isClosed && partition.settings.isCompacted
       if (isDue && (await this.#clean(partition))) hasCleaned = true
+      waiting.delete(log)
     }
+    if (!hasCleaned) this.#pacer.caughtUp()
     return hasCleaned
   }
 
-  /** The partitions that need compaction, the dirtiest first. */
-  async #findDue(): Promise<Partition[]> {
+  async #findDirty(): Promise<DirtyLog[]> {
     const { loopBudget, partitions } = this.#options
     const open = new Set(partitions.all())
     for (const partition of this.#failed.keys()) if (!open.has(partition)) this.#failed.delete(partition)
     for (const partition of this.#held.keys())
       if (!open.has(partition) || !partition.settings.isCompacted) this.#held.delete(partition)
-    const due: { readonly partition: Partition; readonly ratio: number }[] = []
+    const logs: DirtyLog[] = []
     this.#dirtyRatioMax = 0
     for (const partition of open) {
       await loopBudget.yieldIfSpent()
-      const ratio = this.#ratioOfDue(partition)
-      if (ratio !== null) due.push({ partition, ratio })
+      const log = this.#inspect(partition)
+      if (log !== null) logs.push(log)
     }
-    return due.sort((one, other) => other.ratio - one.ratio).map(({ partition }) => partition)
+    return logs
   }
 
-  /** Returns the dirty ratio of a log if it is due for compaction, and else null. */
-  #ratioOfDue(partition: Partition): number | null {
+  /** Returns null for a log that needs no compaction, or cannot be compacted now. */
+  #inspect(partition: Partition): DirtyLog | null {
     const { clock } = this.#options
     const { settings, replica, topic } = partition
     // Internal topics are never compacted, whatever the broker's default policy: they are trimmed below their images.
@@ -168,7 +198,17 @@ export class LogCleaner extends BackgroundLoop {
       const isReleased = (backlog.heldOffset ?? Infinity) < this.#options.removalOffsets.of(partition).offset
       this.#noteHeld(partition, backlog)
       const isDue = backlog.dirtyRatio > 0 && (isUrgent || isCompactionDue(backlog, settings, time.latestMs))
-      return isDue || isReleased ? backlog.dirtyRatio : null
+      const { cleanOffset, segmentSummaries } = replica.log
+      const dirty = segmentSummaries.filter(({ endOffset }) => endOffset > cleanOffset)
+      if (dirty[0] === undefined && !isDue && !isReleased) return null
+      const dirtyMs = dirty[0] === undefined ? 0 : time.latestMs - time.aged(dirty[0]).firstAppendMs
+      return {
+        partition,
+        isDue: isDue || isReleased,
+        dirtyRatio: backlog.dirtyRatio,
+        bytes: dirty.reduce((sum, { bytes }) => sum + bytes, 0),
+        deadlineMs: compactionDeadlineMs(clock.monotonic() - dirtyMs, settings.maxCompactionLagMs),
+      }
     } catch (error) {
       if (!(error instanceof Faulted)) throw error
       this.#compactionFailed(partition, error)
@@ -219,7 +259,7 @@ export class LogCleaner extends BackgroundLoop {
 
   /** Runs one round of compaction on a partition. Resolves with whether anything was compacted. */
   async #clean(partition: Partition): Promise<boolean> {
-    const { clock, image, loopBudget, recompressionThread, onEvent } = this.#options
+    const { clock, image, recompressionThread, onEvent } = this.#options
     const { name, replica } = partition
     const startMs = clock.monotonic()
     const { deleteRetentionMs } = partition.settings
@@ -240,7 +280,7 @@ export class LogCleaner extends BackgroundLoop {
         onKeyMap: (bytes) => {
           this.#keyMapBytes = bytes
         },
-        budget: loopBudget,
+        budget: this.#pacer,
         thread: recompressionThread,
         throttle: { wait: (bytes) => this.#throttle(bytes) },
       })

@@ -53,6 +53,7 @@ export class DiskSpace implements SharedSpace, ReserveSource {
   #plan: SpacePlan
   /** What this broker has written since the plan was made. */
   #takenBytes = 0
+  #appendedBytes = 0
   #isUnknown = false
   #checkTimer: Timer | null = null
   #resizeTimer: Timer | null = null
@@ -99,6 +100,11 @@ export class DiskSpace implements SharedSpace, ReserveSource {
     return this.#plan.state !== 'available'
   }
 
+  /** What has been appended to this broker's logs since it started, including preallocated space. */
+  get appendedBytes(): number {
+    return this.#appendedBytes
+  }
+
   allowance(purpose: WritePurpose): number {
     const { allowance } = this.#plan
     if (purpose === 'records') return allowance.records
@@ -110,6 +116,7 @@ export class DiskSpace implements SharedSpace, ReserveSource {
   }
 
   take(bytes: number): void {
+    this.#appendedBytes += bytes
     this.#takenBytes += bytes
     if (this.#takenBytes <= this.#plan.validBytes) return
     // The unwritten bytes stay those of the last check, because later ones are subtracted from the free space.

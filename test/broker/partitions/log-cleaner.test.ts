@@ -94,7 +94,8 @@ function startCleaner(t: Test, partitions: readonly DirtyPartition[], settings: 
       const present = { earliestMs: clock.now(), latestMs: clock.now(), monotonicMs: clock.monotonic() }
       return { ...present, aged: (segment) => new SegmentAges().of(segment, present) }
     },
-    loopBudget: { yieldIfSpent: async () => {} } as never,
+    loopBudget: { yieldIfSpent: async () => {}, nextTurn: async () => {} },
+    space: { allowance: () => Infinity, appendedBytes: 0, isOutOfSpace: false },
     settings: held,
     image: emptyClusterState(),
     memoryBytes: 64 * 2 ** 20,

@@ -26,7 +26,7 @@ export const compactionBugs: readonly Bug[] = [
   {
     name: 'compaction removes transaction markers that an offline replica lacks',
     caughtBy: /^table-(aborted|lost):|is stable up to/,
-    seed: 2,
+    seed: 9,
     scenario: missedMarkers,
     edits: ignoreOfflineReplicas,
   },
