@@ -4,8 +4,10 @@ import { type Cluster, peerFlags, type Running, startAll } from './clusters.ts'
 import { type ClientReport, Clients } from './defaults/clients.ts'
 import { openSession, type TopicLoad } from './defaults/session.ts'
 import { diagnostics } from './samples.ts'
+import { type Entrant, entrantsOf } from './syncing-kafka.ts'
 import { inTurns } from './turns.ts'
 import { meterCompiler, type Usage, withUsage } from './usage.ts'
+import { aboveSyncingKafka, syncingKafka } from './verdicts.ts'
 import { warmUpAll } from './warm-up.ts'
 
 interface Level extends Scenario {
@@ -68,10 +70,14 @@ export const acks: Benchmark<Level> = {
       part,
       brokers,
       acks,
+      targets: [aboveSyncingKafka('MB/s')],
     })),
   ),
   run,
 }
+
+/** Below `all`, lograft does not sync before it acknowledges either, so Kafka's defaults give the same guarantee. */
+const syncs = ({ acks }: Level) => acks === 'all'
 
 async function* run(chosen: readonly Level[], options: Options): AsyncIterable<[Level, Samples]> {
   await using clients = new Clients()
@@ -81,20 +87,20 @@ async function* run(chosen: readonly Level[], options: Options): AsyncIterable<[
     await using running = await startAll(brokers, options)
     const nameOf = (product: Running, level: Level) => `${product.name} ${level.name}`
     const contestants = levels.flatMap((level) =>
-      running.map((product) => ({ name: nameOf(product, level), cluster: product.cluster, level })),
+      entrantsOf(running, syncs(level)).map((one) => ({ ...one, name: nameOf(one, level), level })),
     )
     if (!options.quick) for (const phase of warmUpPhases) await warmUp(clients, running, levels, phase)
     const byPhase: Samples[] = []
     for (const measured of measuredPhases) {
       const phase = options.quick ? { ...measured, seconds: quickSeconds } : measured
       const schedule = { rounds: 3, warmsUp: false, ...options }
-      byPhase.push(
-        await inTurns(contestants, schedule, (one) => turn(clients, one.cluster, one.level, phase)),
-      )
+      byPhase.push(await inTurns(contestants, schedule, (one) => turn(clients, one, one.level, phase)))
     }
     const samplesOf = (name: string) => byPhase.flatMap((samples) => samples[name] ?? [])
-    for (const level of levels)
-      yield [level, Object.fromEntries(running.map((one) => [one.name, samplesOf(nameOf(one, level))]))]
+    for (const level of levels) {
+      const entrants = entrantsOf(running, syncs(level))
+      yield [level, Object.fromEntries(entrants.map((one) => [one.name, samplesOf(nameOf(one, level))]))]
+    }
   }
 }
 
@@ -108,15 +114,21 @@ async function warmUp(
   const [first] = levels
   if (first === undefined) return
   let turns = 0
+  // Without acknowledgements, nothing would keep the producer from outrunning a syncing Kafka.
+  const nextLevel = ({ name }: Entrant) =>
+    (name === syncingKafka ? levels.find(syncs) : levels[turns++ % levels.length]) ?? first
   await warmUpAll(
     first,
-    running,
+    entrantsOf(running, levels.some(syncs)),
     { max: 10 + 5 * first.brokers, withoutJvm: levels.length + first.brokers },
-    ({ cluster }) => turn(clients, cluster, levels[turns++ % levels.length] ?? first, phase),
+    (one) => turn(clients, one, nextLevel(one), phase),
   )
 }
 
-async function turn(clients: Clients, cluster: Cluster, { acks }: Level, phase: Phase): Promise<Sample> {
+const turn = (clients: Clients, { cluster, configured }: Entrant, level: Level, phase: Phase) =>
+  configured(() => measure(clients, cluster, level, phase))
+
+async function measure(clients: Clients, cluster: Cluster, { acks }: Level, phase: Phase): Promise<Sample> {
   const command = phase.commandOf(acks)
   const session = await openSession(clients, cluster, {
     client: 'java',

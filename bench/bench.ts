@@ -1,7 +1,5 @@
 /** `npm run bench -- NAME`: runs one benchmark, prints its table, and saves its results on request. */
-import { existsSync, mkdtempSync, rmSync, writeSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { existsSync, writeSync } from 'node:fs'
 import { argumentsOf, exitWithUsage } from '../test/support/arguments.ts'
 import type { Results } from './benchmark.ts'
 import { type Scenario, select } from './benchmark.ts'
@@ -9,6 +7,7 @@ import { benchmarks, isBenchmarkName } from './benchmarks.ts'
 import { executableIn, findImageNode, versionOf } from './builds.ts'
 import { keepPageCacheFull } from './page-cache.ts'
 import { readResults, runOf, saveResults } from './results.ts'
+import { useOwnTemporaryDirectory } from './scratch.ts'
 import { fullTable } from './tables.ts'
 import { verdictsOf } from './verdicts.ts'
 
@@ -139,13 +138,4 @@ function findProblem(): string | undefined {
   if (build !== undefined && !existsSync(executableIn(build)))
     return `${executableIn(build)} does not exist: run \`npm ci && npm run build:product\` in ${build}`
   return undefined
-}
-
-/** A run writes gigabytes, which must not remain after an error or Ctrl-C. */
-function useOwnTemporaryDirectory(): void {
-  const directory = mkdtempSync(join(tmpdir(), 'lograft-bench-'))
-  process.env.TMPDIR = directory
-  process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }))
-  // The listeners stay, because a repeated signal would otherwise end the process before it has cleaned up.
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => process.exit(1))
 }

@@ -170,12 +170,42 @@ export function productsOf(options: Options): Product[] {
   return kafka ? [...products, { name: 'Kafka', start: startProductionKafka }] : products
 }
 
-/** Starts one cluster of each product. They run side by side until they are disposed of. */
-export async function startAll(
-  brokers: number,
-  options: Options,
-  setup?: Setup,
-): Promise<Running[] & AsyncDisposable> {
+type SideBySide = Running[] & AsyncDisposable
+
+/** Clusters with default settings that outlive a benchmark. An idle cluster uses CPU time too, so only one size runs. */
+export class SharedClusters implements AsyncDisposable {
+  #current: { readonly brokers: number; readonly running: SideBySide } | undefined
+
+  /** Disposing of the result leaves the clusters running. */
+  async borrow(brokers: number, start: () => Promise<SideBySide>): Promise<SideBySide> {
+    if (this.#current?.brokers !== brokers) {
+      await this[Symbol.asyncDispose]()
+      this.#current = { brokers, running: await start() }
+    }
+    return Object.assign([...this.#current.running], { [Symbol.asyncDispose]: () => Promise.resolve() })
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    const running = this.#current?.running
+    this.#current = undefined
+    await running?.[Symbol.asyncDispose]()
+  }
+}
+
+/** A benchmark passes its options on to `startAll`, and need not know whether its clusters are shared. */
+export interface SharingOptions extends Options {
+  readonly clusters?: SharedClusters
+}
+
+/** Provides one cluster of each product. They run side by side until they are disposed of. */
+export function startAll(brokers: number, options: SharingOptions, setup?: Setup): Promise<SideBySide> {
+  const start = () => startEach(brokers, options, setup)
+  return setup === undefined && options.clusters !== undefined
+    ? options.clusters.borrow(brokers, start)
+    : start()
+}
+
+async function startEach(brokers: number, options: Options, setup?: Setup): Promise<SideBySide> {
   const running: Running[] = []
   for (const { name, start } of productsOf(options))
     running.push({ name, cluster: await start(brokers, setup) })

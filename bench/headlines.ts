@@ -1,9 +1,8 @@
 /** Generates the README's table of benchmark results. */
-import { syncingKafka } from './defaults/workloads.ts'
 import { setupOf, valueIn } from './results.ts'
 import { runsOf, saved } from './saved-rows.ts'
 import { formatValue, markdownLines, type Row } from './tables.ts'
-import { caveatsOf } from './verdicts.ts'
+import { caveatsOf, syncingKafka } from './verdicts.ts'
 
 interface Headline {
   readonly label: string

@@ -1,13 +1,12 @@
 /** The parts of the manual that are generated from bench/results. */
 import type { BenchmarkName } from './benchmarks.ts'
-import { syncingKafka } from './defaults/workloads.ts'
 import { headlines } from './headlines.ts'
 import { bareDisk } from './limits/disk.ts'
 import { readResults, seriesOf, setupOf } from './results.ts'
 import { runsOf, saved } from './saved-rows.ts'
 import { sickTables } from './sick/rows.ts'
 import { costTable, markdownTable, operationsTable, pairTable, type Row, ratioTable } from './tables.ts'
-import { caveats, caveatsOf } from './verdicts.ts'
+import { caveats, caveatsOf, syncingKafka } from './verdicts.ts'
 
 /**
  * Appends a line to `table` that says how it was measured: the commands, the lograft release, the machine and the Node

@@ -10,6 +10,8 @@ export interface Spread {
   readonly max: number
 }
 
+const thisMachine = `${cpus()[0]?.model}, ${cpus().length} cores, ${Math.round(totalmem() / 2 ** 30)} GiB`
+
 export function runOf(samples: Samples, node: string = process.version): Run {
   const values: Run['values'] = {}
   for (const [contestant, turns] of Object.entries(samples)) {
@@ -18,10 +20,18 @@ export function runOf(samples: Samples, node: string = process.version): Run {
       values[metric] = { ...values[metric], [contestant]: [...earlier, Number(value.toPrecision(4))] }
     }
   }
-  const memory = `${Math.round(totalmem() / 2 ** 30)} GiB`
-  const machine = `${cpus()[0]?.model}, ${cpus().length} cores, ${memory}`
-  return { date: new Date().toISOString().slice(0, 10), release: releaseVersion, machine, node, values }
+  return {
+    date: new Date().toISOString().slice(0, 10),
+    release: releaseVersion,
+    machine: thisMachine,
+    node,
+    values,
+  }
 }
+
+/** Whether this release has made the run on this kind of machine. */
+export const isCurrent = ({ release, machine }: Run): boolean =>
+  release === releaseVersion && machine === thisMachine
 
 /** The release and the machine that these runs share. @throws when the runs differ in either */
 export function originOf(runs: readonly Run[]): string {
@@ -42,9 +52,14 @@ export function readResults(benchmark: string): Results {
   return existsSync(fileOf(benchmark)) ? (JSON.parse(readFileSync(fileOf(benchmark), 'utf8')) as Results) : {}
 }
 
-/** Keeps the saved scenarios that `results` lacks. */
+/** Keeps the saved scenarios that `results` lacks, unless they are of a different release or machine. */
+export function mergeResults(saved: Results, results: Results): Results {
+  const kept = Object.entries(saved).filter(([, runs]) => runs.every(isCurrent))
+  return { ...Object.fromEntries(kept), ...results }
+}
+
 export function saveResults(benchmark: string, results: Results): void {
-  const json = JSON.stringify({ ...readResults(benchmark), ...results }, null, 2)
+  const json = JSON.stringify(mergeResults(readResults(benchmark), results), null, 2)
   const withShortArrays = json.replace(/\[[^[{\]]*\]/g, (numbers) => numbers.replace(/\s/g, ''))
   writeFileSync(fileOf(benchmark), `${withShortArrays}\n`)
 }

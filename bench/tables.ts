@@ -2,10 +2,9 @@
 import Table from 'cli-table3'
 import type { Results, Run, Scenario } from './benchmark.ts'
 import { otherBuild } from './builds.ts'
-import { syncingKafka } from './defaults/workloads.ts'
 import { bareDisk } from './limits/disk.ts'
 import { ratioIn, type Spread, valueIn } from './results.ts'
-import { caveatsOf } from './verdicts.ts'
+import { caveatsOf, syncingKafka } from './verdicts.ts'
 
 /** One metric of one scenario. */
 export interface Row {

@@ -7,6 +7,19 @@ import { diagnostics } from './samples.ts'
 /** Rates, times and costs. The other metrics explain these. */
 export const judgedMetrics = /\/s$| ms$|^CPU|\/batch$/
 
+/** The contestant that gives lograft's guarantee. */
+export const syncingKafka = 'Kafka, syncing'
+
+/** Every rate of producing or committing must be at least this multiple of a syncing Kafka's. */
+export const syncingRatioMin = 2
+
+export const aboveSyncingKafka = (metric: string): Target => ({
+  kind: 'requirement',
+  metric,
+  ratio: syncingRatioMin,
+  peer: syncingKafka,
+})
+
 /** Kafka counts as warm while its compiler threads use less than this share of its CPU time. */
 export const compilerPercentMax = 5
 const busyClientCoresMin = 0.8
@@ -19,14 +32,19 @@ export const caveats = {
 
 export type Caveat = keyof typeof caveats
 
+const medianIn = (runs: readonly Run[], metric: string, contestant: string) =>
+  valueIn(runs, metric, contestant)?.median ?? 0
+
+export const isClientLimited = (runs: readonly Run[], contestant: string): boolean =>
+  medianIn(runs, diagnostics.clientCores, contestant) >
+  Math.max(busyClientCoresMin, medianIn(runs, diagnostics.brokerCores, contestant))
+
 export function caveatsOf(runs: readonly Run[]): Caveat[] {
-  const median = (metric: string, contestant: string) => valueIn(runs, metric, contestant)?.median ?? 0
-  const isLimited = (name: string) =>
-    median(diagnostics.clientCores, name) >
-    Math.max(busyClientCoresMin, median(diagnostics.brokerCores, name))
+  const kafkas = ['Kafka', syncingKafka]
   const found: Caveat[] = []
-  if (['lograft', 'Kafka'].some(isLimited)) found.push('client-limited')
-  if (median(diagnostics.compilerPercent, 'Kafka') >= compilerPercentMax) found.push('Kafka not warm')
+  if (['lograft', ...kafkas].some((name) => isClientLimited(runs, name))) found.push('client-limited')
+  if (kafkas.some((name) => medianIn(runs, diagnostics.compilerPercent, name) >= compilerPercentMax))
+    found.push('Kafka not warm')
   return found
 }
 
@@ -55,6 +73,11 @@ function againstOtherBuild(runs: readonly Run[], metric: string): string[] {
   ]
 }
 
+function labelOf(peer: string): string {
+  if (peer === syncingKafka) return 'a syncing Kafka'
+  return peer === otherBuild ? `the ${peer}` : peer
+}
+
 function againstTarget(
   runs: readonly Run[],
   { kind, metric, ratio: bound, peer = 'Kafka' }: Target,
@@ -63,6 +86,6 @@ function againstTarget(
   if (ratio === undefined) return []
   const isMet = disadvantageOf(metric, ratio) <= disadvantageOf(metric, bound)
   return [
-    `${metric} is ${ratio.toFixed(2)} of ${peer === otherBuild ? `the ${peer}` : peer}'s: the ${kind} of ${bound.toFixed(2)} is ${isMet ? 'met' : 'MISSED'}`,
+    `${metric} is ${ratio.toFixed(2)} of ${labelOf(peer)}'s: the ${kind} of ${bound.toFixed(2)} is ${isMet ? 'met' : 'MISSED'}`,
   ]
 }

@@ -2,11 +2,13 @@
 import type { Sample, Scenario } from './benchmark.ts'
 import { diagnostics } from './samples.ts'
 import type { Contestant } from './turns.ts'
-import { compilerPercentMax } from './verdicts.ts'
+import { compilerPercentMax, syncingKafka } from './verdicts.ts'
 
 /** The compiler works in bursts, so a single quiet turn may be a pause. */
 const quietTurnsMin = 2
 const attemptsMax = 2
+/** A syncing Kafka shares its JVM with the usual one, so only the code that syncs is still cold. */
+const syncingTurnsMax = 4
 
 export interface WarmUpTurns {
   readonly max: number
@@ -27,7 +29,7 @@ export async function warmUp(turns: WarmUpTurns, turn: () => Promise<Sample>): P
   return percents
 }
 
-/** Kafka comes first, so that its long warm-up also warms the client. */
+/** Kafka comes first, so that its long warm-up also warms the client and the syncing Kafka. */
 export async function warmUpAll<C extends Contestant>(
   scenario: Scenario,
   contestants: readonly C[],
@@ -35,7 +37,8 @@ export async function warmUpAll<C extends Contestant>(
   turn: (contestant: C) => Promise<Sample>,
 ): Promise<void> {
   for (const one of contestants.toSorted((a, b) => Number(b.name === 'Kafka') - Number(a.name === 'Kafka'))) {
-    const percents = await warmUp(turns, () => turn(one))
+    const max = one.name === syncingKafka ? Math.min(turns.max, syncingTurnsMax) : turns.max
+    const percents = await warmUp({ ...turns, max }, () => turn(one))
     if (percents.length > 0)
       process.stderr.write(
         `${scenario.name}: ${one.name}'s compiler in the warm-up, %: ${percents.map(Math.round).join(' ')}\n`,

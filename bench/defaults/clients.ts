@@ -40,8 +40,8 @@ const jvmFlags = ['-XX:+UseSerialGC', '-Dorg.slf4j.simpleLogger.defaultLogLevel=
 
 /** @throws when the client is not installed */
 function startProgram(client: Program, node: string): LineProgram {
-  if (client === 'lograft' || client === '@platformatic/kafka')
-    return new LineProgram(node, [fileURLToPath(new URL('./node-load.js', import.meta.url)), client])
+  if (client === 'lograft')
+    return new LineProgram(node, [fileURLToPath(new URL('./node-load.js', import.meta.url))])
   const flags = [...heaps[client], ...jvmFlags, '-cp', kafkaClassPath()]
   return new LineProgram('java', [...flags, sourceOf('DefaultLoad.java')])
 }
@@ -50,7 +50,7 @@ export class Clients implements AsyncDisposable {
   readonly #programs = new Map<Program, LineProgram>()
   readonly #node: string
 
-  /** @param node runs the clients for Node */
+  /** @param node runs lograft's client */
   constructor(node = process.execPath) {
     this.#node = node
   }

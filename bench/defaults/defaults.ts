@@ -4,16 +4,18 @@ import { type Cluster, createTopic, peerFlags, type Running, startAll } from '..
 import { bareDisk, writeBare } from '../limits/disk.ts'
 import { evictLogs } from '../page-cache.ts'
 import { diagnostics, latencySample, throughputSample } from '../samples.ts'
+import { type Entrant, entrantsOf } from '../syncing-kafka.ts'
 import { inTurns } from '../turns.ts'
 import { meterCompiler, withUsage } from '../usage.ts'
+import { syncingKafka } from '../verdicts.ts'
 import { warmTurn, warmUpAll } from '../warm-up.ts'
 import { Clients, type Load } from './clients.ts'
 import { openSession, type Session } from './session.ts'
 import { canCountSyscalls, countSyscalls } from './syscalls.ts'
-import { backlog, syncingKafka, usualTurnSeconds, type Workload, workloads } from './workloads.ts'
+import { backlog, usualTurnSeconds, type Workload, workloads } from './workloads.ts'
 
 export const defaults: Benchmark<Workload> = {
-  summary: 'real clients, with default settings on both sides; about an hour, or 10 to 25 minutes for a part',
+  summary: 'real clients, with default settings on both sides; about half an hour',
   flags: [...peerFlags, 'rounds', 'seconds'],
   usesImageNode: true,
   scenarios: workloads,
@@ -25,9 +27,9 @@ interface Connected extends Running {
 }
 
 /** By the number of brokers. Three JVMs take longer, because they share the cores and the requests. */
-const warmUpTurnsMax = { 1: 20, 3: 50 }
+const warmUpTurnsMax = { 1: 24, 3: 40 }
 /** What V8 needs for most of its compiling, in the first workload of a cluster. */
-const nodeWarmUpSeconds = { 1: 8, 3: 24 }
+const nodeWarmUpSeconds = { 1: 10, 3: 25 }
 /** The turn spans several checkpoints of the write-ahead log, each of which syncs every partition. */
 const countedTurnSeconds = 8
 const bareTurnSecondsMax = 2
@@ -46,26 +48,13 @@ async function* run(chosen: readonly Workload[], options: Options): AsyncIterabl
     for (const workload of sharing) {
       if (workload === sharing.find(readsBacklog)) await writeBacklog(clients, running, options)
       const connected: Connected[] = []
-      for (const { name, cluster } of running) {
-        for (const [contestant, variant] of variantsOf(workload, name))
-          connected.push({ name: contestant, cluster, session: await openSession(clients, cluster, variant) })
-      }
-      yield [workload, await measure(connected, workload, options, workload === sharing[0])]
+      for (const product of running)
+        connected.push({ ...product, session: await openSession(clients, product.cluster, workload) })
+      const entrants = entrantsOf(connected, workload.hasSyncingKafka ?? false)
+      yield [workload, await measure(entrants, workload, options, workload === sharing[0])]
       for (const { session } of connected) await session.close()
     }
   }
-}
-
-/** Returns the entries that one product has in a workload's results. Kafka can have two: with and without fsync. */
-function variantsOf(workload: Workload, product: string): [contestant: string, variant: Workload][] {
-  if (product !== 'Kafka') return [[product, workload]]
-  const usual = { ...workload, client: workload.clientOfKafka ?? workload.client }
-  if (!workload.hasSyncingKafka) return [[product, usual]]
-  const syncing = { ...usual, topic: `${usual.topic}-sync`, topicConfigs: { 'flush.messages': '1' } }
-  return [
-    [product, usual],
-    [syncingKafka, syncing],
-  ]
 }
 
 async function writeBacklog(
@@ -80,15 +69,15 @@ async function writeBacklog(
 }
 
 async function measure(
-  connected: readonly Connected[],
+  connected: readonly (Connected & Entrant)[],
   workload: Workload,
   options: Options,
   isCold: boolean,
 ): Promise<Samples> {
   const { quick } = options
   const seconds = options.seconds ?? (quick ? quickTurnSeconds : usualTurnSeconds)
-  const turn = ({ cluster, session }: Connected, length: number) =>
-    session.turn((load) => timedTurn(cluster, load, workload, length))
+  const turn = ({ cluster, session, configured }: Connected & Entrant, length: number) =>
+    configured(() => session.turn((load) => timedTurn(cluster, load, workload, length)))
 
   const warmUpSeconds = Math.min(seconds, usualTurnSeconds)
   const withoutJvm = isCold ? nodeWarmUpSeconds[workload.brokers] / warmUpSeconds : 1

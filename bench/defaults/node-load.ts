@@ -1,8 +1,6 @@
 /**
- * A producer for Node that sends as fast as it can, like the batched sends of the benchmark `client`.
+ * lograft's producer, which sends as fast as it can, like the batched sends of the benchmark `client`.
  * clients.ts describes the commands.
- *
- *     node node-load.js LIBRARY
  */
 import { createInterface } from 'node:readline'
 import { libraries } from '../client/libraries.ts'
@@ -19,10 +17,9 @@ interface Flood {
 }
 
 async function open(bootstrap: string, topic: string, valueBytes: number): Promise<Flood> {
-  const name = process.argv[2] ?? ''
-  const work = { library: name, bootstrap, topic, kind: 'batched', valueBytes, count: 0 } as const
-  const library = await libraries[name]?.(work)
-  if (library === undefined) throw new Error(`there is no library '${name}'`)
+  const work = { library: 'lograft', bootstrap, topic, kind: 'batched', valueBytes, count: 0 } as const
+  const library = await libraries[work.library]?.(work)
+  if (library === undefined) throw new Error(`there is no library '${work.library}'`)
   // Connecting and getting a producer id are not part of a turn.
   await library.send(topic, [Buffer.alloc(valueBytes)])
   return { library, topic, valueBytes }

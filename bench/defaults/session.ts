@@ -5,7 +5,7 @@ import { untilSettled } from '../usage.ts'
 import type { Clients, Load } from './clients.ts'
 import { backlog, type ClientLoad, type Workload } from './workloads.ts'
 
-export interface TopicLoad extends ClientLoad, Pick<Workload, 'partitions' | 'topicConfigs' | 'fillsDisk'> {}
+export interface TopicLoad extends ClientLoad, Pick<Workload, 'partitions' | 'fillsDisk'> {}
 
 export interface Session {
   turn(measure: (load: Load) => Promise<Sample>): Promise<Sample>
@@ -28,9 +28,9 @@ export async function openSession(clients: Clients, cluster: Cluster, workload: 
 }
 
 async function connect(clients: Clients, cluster: Cluster, workload: TopicLoad): Promise<Session> {
-  const { topic, partitions, topicConfigs } = workload
+  const { topic, partitions } = workload
   const ownsTopic = topic !== backlog.topic
-  if (ownsTopic) await createTopic(cluster, topic, partitions, topicConfigs)
+  if (ownsTopic) await createTopic(cluster, topic, partitions)
   const load = await clients.open(workload, cluster.bootstrap)
   await untilSettled(cluster.pids)
   return {

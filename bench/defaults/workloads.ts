@@ -1,8 +1,9 @@
 /** The workloads of `defaults`, and their targets. */
 import type { Scenario, Target } from '../benchmark.ts'
+import { aboveSyncingKafka } from '../verdicts.ts'
 
 /** Readers of a backlog have a JVM of their own, so that their garbage does not pause other clients. */
-export type Program = 'java' | 'java-readers' | 'lograft' | '@platformatic/kafka'
+export type Program = 'java' | 'java-readers' | 'lograft'
 
 export interface ClientLoad {
   readonly client: Program
@@ -17,13 +18,7 @@ export interface Workload extends Scenario, ClientLoad {
   /** Also the replication factor. */
   readonly brokers: 1 | 3
   readonly partitions: number
-  /** Replaces `client` on Kafka. */
-  readonly clientOfKafka?: Program
-  readonly topicConfigs?: Readonly<Record<string, string>>
-  /**
-   * Whether to also measure Kafka configured to fsync before every acknowledgement, which lograft always does. Both
-   * Kafka setups run within one workload, so that they are compared with the same lograft measurement.
-   */
+  /** Whether Kafka also takes turns in which it syncs before it acknowledges, as lograft does. */
   readonly hasSyncingKafka?: boolean
   /** Whether the logs are evicted from the page cache before each turn. */
   readonly isCold?: boolean
@@ -35,9 +30,7 @@ export interface Workload extends Scenario, ClientLoad {
   readonly bareRoundBytes?: number
 }
 
-export const usualTurnSeconds = 8
-
-export const syncingKafka = 'Kafka, syncing'
+export const usualTurnSeconds = 5
 
 /** The topic that all readers of a backlog share. It is written once, with records of 1 kB. */
 export const backlog = { topic: 'backlog', partitions: 100, records: 2_000_000 }
@@ -70,21 +63,21 @@ function javaProducer(name: string, brokers: 1 | 3, partitions: number, { codec 
     client: 'java',
     topic: name,
     command: ['flood', 1000, `compression.type=${codec}`],
+    hasSyncingKafka: true,
     countsSyscalls: codec === 'none',
     fillsDisk: true,
     targets: producerAims,
   }
 }
 
-/** Among the other libraries of the benchmark `client`, @platformatic/kafka is the fastest at this work. */
-const nodeStack: Workload = {
+const nodeProducer: Workload = {
   name: 'node',
-  title: "Node producer: lograft's client, or @platformatic/kafka on Kafka",
+  title: "lograft's producer for Node, 4 partitions",
   kind: 'throughput',
   brokers: 1,
   partitions: 4,
   client: 'lograft',
-  clientOfKafka: '@platformatic/kafka',
+  hasSyncingKafka: true,
   topic: 'node',
   command: ['flood', 1000],
   fillsDisk: true,
@@ -132,12 +125,10 @@ const all: readonly Workload[] = [
       ...javaProducer('java-1', 1, 1),
       // The producer's five requests of 16 KiB form two groups, which take turns.
       bareRoundBytes: 40 * 1024,
-      hasSyncingKafka: true,
       targets: [ofPreviousRelease('MB/s', 1), aim('MB/s', 0.8)],
     },
     {
       ...javaProducer('java-100', 1, 100),
-      hasSyncingKafka: true,
       targets: [ofPreviousRelease('MB/s', 1), aim('MB/s', 1), aim('CPU s/GB', 1)],
     },
     javaProducer('java-lz4', 1, 100, { codec: 'lz4' }),
@@ -145,7 +136,7 @@ const all: readonly Workload[] = [
       ...javaProducer('java-zstd', 1, 100, { codec: 'zstd' }),
       targets: [{ kind: 'requirement', metric: 'CPU s/GB', ratio: 1.2 }, ...producerAims],
     },
-    nodeStack,
+    nodeProducer,
   ]),
   ...inPart('consumers', [
     live('live', 'producer to tailing consumer'),
@@ -155,7 +146,6 @@ const all: readonly Workload[] = [
     {
       ...javaProducer('three-100', 3, 100),
       bareRoundBytes: 2 ** 20,
-      hasSyncingKafka: true,
       targets: [...replicatedTargets, aim('MB/s', 0.8)],
     },
   ]),
@@ -167,5 +157,12 @@ const all: readonly Workload[] = [
 ]
 
 export const workloads = all.map(
-  (one): Workload => ({ ...one, targets: [...(one.targets ?? []), memoryLimit] }),
+  (one): Workload => ({
+    ...one,
+    targets: [
+      ...(one.hasSyncingKafka ? [aboveSyncingKafka('MB/s')] : []),
+      ...(one.targets ?? []),
+      memoryLimit,
+    ],
+  }),
 )

@@ -4,7 +4,7 @@ import type { Benchmark, Results, Sample } from '../benchmark.ts'
 import { createTopic, deleteTopic, peerFlags, startAll } from '../clusters.ts'
 import { startLibrdkafka } from '../librdkafka.ts'
 import { Loads, type Report } from '../production/loads.ts'
-import { openTimedSession } from '../production/one-broker.ts'
+import { comparedWithSyncing, openTimedSession } from '../production/one-broker.ts'
 import { measureWorkload } from '../production/production.ts'
 import {
   type Context,
@@ -34,6 +34,7 @@ const records = (partitions: number): Row => ({
   part: 'records',
   rounds: 3,
   warmUpTurns: { max: 6, withoutJvm: 2 },
+  hasSyncingKafka: true,
   targets: partitions === 48 ? [cpuAim(cost)] : [],
   open: (context) => openRecords(context, partitions),
 })
@@ -43,6 +44,7 @@ const commits: Row = {
   title: 'synchronous offset commits, 8 consumers',
   rounds: 3,
   warmUpTurns: { max: 50, withoutJvm: 7 },
+  ...comparedWithSyncing('commit'),
   open: (context) => openTimedSession(context, { command: ['commits', 8], partitions: 1 }, 'commit'),
 }
 

@@ -67,9 +67,9 @@ async function startNats(): Promise<Server> {
 }
 
 /** @param inFlight of all instances together */
-function updates(instanceCount: number, keys: number, inFlight: number): Measure {
+function updates(instanceCount: number, keys: number, inFlight: number, turnSeconds = 2.5): Measure {
   return async (options) => {
-    const ms = 1000 * (options.seconds ?? (options.quick ? 0.3 : 2.5))
+    const ms = 1000 * (options.seconds ?? (options.quick ? 0.3 : turnSeconds))
     const sides: Side[] = []
     try {
       for (const name of options.alone ? ['lograft'] : ['lograft', 'NATS']) {
@@ -162,7 +162,13 @@ export const tables: Benchmark<Scenario & { readonly measure: Measure }> = {
   summary: "tables compared with NATS JetStream's key-value store, and a start with a million keys",
   flags: ['alone', 'node-flag', 'rounds', 'seconds'],
   scenarios: [
-    { name: 'serial', title: 'one instance, one update at a time', measure: updates(1, 10_000, 1) },
+    {
+      name: 'serial',
+      title: 'one instance, one update at a time',
+      // V8 compiles after a number of calls, so at this low rate short turns would measure its warm-up.
+      measure: updates(1, 10_000, 1, 8),
+      targets: [{ kind: 'aim', metric: 'updates/s', ratio: 0.8, peer: 'NATS' }],
+    },
     { name: 'one-hot', title: 'one instance, one key', measure: updates(1, 1, 64) },
     { name: 'one-spread', title: 'one instance, 10,000 keys', measure: updates(1, 10_000, 64) },
     { name: 'three-hot', title: 'three instances, one key', measure: updates(3, 1, 64) },

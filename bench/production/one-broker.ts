@@ -2,6 +2,7 @@
 import type { Sample, Target } from '../benchmark.ts'
 import { connectTo } from '../clusters.ts'
 import { writeBare } from '../limits/disk.ts'
+import { aboveSyncingKafka } from '../verdicts.ts'
 import { compact, writeChangelog } from './changelog.ts'
 import type { Load, LoadSpec, Report } from './loads.ts'
 import {
@@ -37,6 +38,12 @@ const aimsOf = (unit: Unit, rate = 1): Target[] => [
   { kind: 'aim', metric: rateOf(unit), ratio: rate },
   cpuAim(costOf(unit)),
 ]
+
+/** A row that writes is judged by a Kafka that gives the same guarantee. */
+export const comparedWithSyncing = (unit: Unit) => ({
+  hasSyncingKafka: true,
+  targets: [aboveSyncingKafka(rateOf(unit))],
+})
 
 function sampleOf(unit: Unit, { operations, seconds, cpuSeconds, conditions }: Report & Metered): Sample {
   return {
@@ -74,7 +81,7 @@ function awaited(
     ...usual,
     name,
     title,
-    targets: aimsOf(unit),
+    ...comparedWithSyncing(unit),
     open: (context) => openTimedSession(context, { command: [name, clients], partitions }, unit),
     async bareTurn(length) {
       const { bytes, seconds } = await writeBare(1, pageBytes, length)
@@ -90,7 +97,7 @@ function flood(name: string, title: string, recordBytes: number, keys: number): 
     ...usual,
     name,
     title,
-    targets: aimsOf('record'),
+    ...comparedWithSyncing('record'),
     open: (context) => ({
       async turn() {
         await using load = await context.loads.open(context.cluster, spec)
@@ -109,6 +116,7 @@ function compaction(name: string, title: string, codec: string): Workload {
     ...usual,
     name,
     title,
+    cluster: 'compacting',
     warmUpTurns: { max: 4, withoutJvm: 1 },
     targets: aimsOf('record', 1.5),
     open: (context) => ({

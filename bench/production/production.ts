@@ -2,16 +2,13 @@
 import type { Benchmark, Options, Samples } from '../benchmark.ts'
 import { peerFlags, type Running, startAll } from '../clusters.ts'
 import { bareDisk } from '../limits/disk.ts'
-import { createSecurity } from '../security.ts'
+import { entrantsOf } from '../syncing-kafka.ts'
 import { type Contestant, inTurns } from '../turns.ts'
 import { warmTurn, warmUpAll } from '../warm-up.ts'
 import { Loads } from './loads.ts'
 import { oneBrokerWorkloads } from './one-broker.ts'
 import { threeBrokerWorkloads } from './three-brokers.ts'
 import { clusterKinds, type Session, type Workload } from './workload.ts'
-
-/** With the default of 15 s, a compaction's time would mostly be the wait for the cleaner. */
-const settings = { 'log.cleaner.backoff.ms': 100 }
 
 export const production: Benchmark<Workload> = {
   summary:
@@ -22,9 +19,8 @@ export const production: Benchmark<Workload> = {
   async *run(chosen, options) {
     await using loads = new Loads()
     for (const kind of new Set(chosen.map(({ cluster }) => cluster))) {
-      const { brokers, protocol } = clusterKinds[kind]
-      const security = protocol && createSecurity(protocol)
-      await using running = await startAll(brokers, options, { settings, security })
+      const { brokers, setup } = clusterKinds[kind]
+      await using running = await startAll(brokers, options, setup())
       for (const workload of chosen.filter(({ cluster }) => cluster === kind))
         yield [workload, await measureWorkload(workload, running, loads, options)]
     }
@@ -38,15 +34,22 @@ export async function measureWorkload(
   options: Options,
 ): Promise<Samples> {
   const { quick } = options
-  const { rounds, warmUpTurns, bareTurn } = workload
-  const sessions: (Session & Contestant)[] = []
-  for (const { name, cluster } of running)
-    sessions.push({ name, ...(await workload.open({ cluster, loads, options })) })
-  if (!quick) await warmUpAll(workload, sessions, warmUpTurns, (one) => one.warmUpTurn?.() ?? one.turn())
-  if (bareTurn !== undefined) sessions.push({ name: bareDisk, turn: () => bareTurn(quick ? 0.1 : 1) })
-  const samples = await inTurns(sessions, { rounds, warmsUp: false, ...options }, (one) =>
+  const { rounds, warmUpTurns, bareTurn, hasSyncingKafka = false } = workload
+  const connected: (Running & { readonly session: Session })[] = []
+  for (const product of running)
+    connected.push({ ...product, session: await workload.open({ cluster: product.cluster, loads, options }) })
+  const contestants: (Session & Contestant)[] = entrantsOf(connected, hasSyncingKafka).map(
+    ({ name, session, configured }) => ({
+      name,
+      turn: () => configured(() => session.turn()),
+      warmUpTurn: () => configured(() => session.warmUpTurn?.() ?? session.turn()),
+    }),
+  )
+  if (!quick) await warmUpAll(workload, contestants, warmUpTurns, (one) => one.warmUpTurn?.() ?? one.turn())
+  if (bareTurn !== undefined) contestants.push({ name: bareDisk, turn: () => bareTurn(quick ? 0.1 : 1) })
+  const samples = await inTurns(contestants, { rounds, warmsUp: false, ...options }, (one) =>
     quick ? one.turn() : warmTurn(() => one.turn()),
   )
-  for (const session of sessions) await session.close?.()
+  for (const { session } of connected) await session.close?.()
   return samples
 }

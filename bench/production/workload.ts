@@ -2,15 +2,20 @@
 import type { Options, Sample, Scenario, Target } from '../benchmark.ts'
 import type { RestartableCluster } from '../clusters.ts'
 import { diagnostics } from '../samples.ts'
+import { createSecurity } from '../security.ts'
 import { meterCompiler, withUsage } from '../usage.ts'
 import type { WarmUpTurns } from '../warm-up.ts'
 import type { Loads, Report } from './loads.ts'
 
+/** With the default of 15 s, a compaction's time would mostly be the wait for the cleaner. */
+const settings = { 'log.cleaner.backoff.ms': 100 }
+
 /** The workloads with the same kind of cluster share their brokers. */
 export const clusterKinds = {
-  plaintext: { brokers: 1, protocol: undefined },
-  tls: { brokers: 1, protocol: 'SSL' },
-  replicated: { brokers: 3, protocol: 'SASL_SSL' },
+  plaintext: { brokers: 1, setup: () => undefined },
+  compacting: { brokers: 1, setup: () => ({ settings }) },
+  tls: { brokers: 1, setup: () => ({ security: createSecurity('SSL') }) },
+  replicated: { brokers: 3, setup: () => ({ settings, security: createSecurity('SASL_SSL') }) },
 } as const
 
 export interface Context {
@@ -31,6 +36,8 @@ export interface Workload extends Scenario {
   readonly cluster: keyof typeof clusterKinds
   readonly rounds: number
   readonly warmUpTurns: WarmUpTurns
+  /** Whether Kafka also takes turns in which it syncs before it acknowledges, as lograft does. */
+  readonly hasSyncingKafka?: boolean
   open(context: Context): Session | Promise<Session>
   /** Measures the rate that the disk's durable writes allow. */
   readonly bareTurn?: (seconds: number) => Promise<Sample>

@@ -15,6 +15,14 @@ t.test('without a name, it lists the benchmarks', async (t) => {
   for (const name of Object.keys(benchmarks)) t.match(String(stdout), `\n  ${name} `)
 })
 
+t.test('the measurement of a release lists its parts, and refuses an unknown one', async (t) => {
+  const args = [join(root, 'build/bench/release.js'), '--only', 'all']
+  t.match(await attempt(process.execPath, args), {
+    code: 2,
+    stderr: /no part 'all'.*\n {2}one-broker +\d+ min/s,
+  })
+})
+
 t.test('what it cannot honour is refused', async (t) => {
   const refusals = {
     toString: /there is no benchmark 'toString'/,

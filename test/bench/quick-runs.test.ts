@@ -32,9 +32,11 @@ const cases: readonly Case[] = [
     columns: 3,
     skip: kafkaJars.skip,
   },
-  { args: ['defaults', '--only', 'node'], metric: 'MB/s', columns: 3, skip: kafkaJars.skip },
+  // These rows have lograft, both setups of Kafka, and the two ratios.
+  { args: ['defaults', '--only', 'node'], metric: 'MB/s', columns: 5, skip: kafkaJars.skip },
+  { args: ['acks', '--only', 'one-all'], metric: 'ack p50 ms', columns: 5, skip: kafkaJars.skip },
+  { args: ['production', '--only', 'one'], metric: 'commits/s', columns: 5, skip: kafkaJars.skip },
   { args: ['acks', '--alone', '--only', 'one'], metric: 'ack p50 ms', columns: 1, skip: kafkaJars.skip },
-  { args: ['production', '--only', 'one'], metric: 'commits/s', columns: 3, skip: kafkaJars.skip },
   {
     args: ['production', '--alone', '--only', 'three'],
     metric: 'p99.9 ms',

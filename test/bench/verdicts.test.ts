@@ -6,7 +6,7 @@ import { bareDisk } from '../../bench/limits/disk.ts'
 import { runOf } from '../../bench/results.ts'
 import { diagnostics } from '../../bench/samples.ts'
 import { markdownTable, rowsOf } from '../../bench/tables.ts'
-import { caveatsOf, verdictsOf } from '../../bench/verdicts.ts'
+import { caveatsOf, syncingKafka, verdictsOf } from '../../bench/verdicts.ts'
 import { warmUp } from '../../bench/warm-up.ts'
 import { whole } from '../support/whole.ts'
 
@@ -28,6 +28,18 @@ t.test('a row is marked if the client limits either product, or if Kafka compile
   t.strictSame(marksWith({ [clientCores]: 0.9, [brokerCores]: 1 }), [])
   t.strictSame(marksWith({ [clientCores]: 0.3, [brokerCores]: 0.2, [compilerPercent]: 4.9 }), [])
   t.strictSame(marksWith({ [compilerPercent]: 5 }), ['Kafka not warm'])
+  t.strictSame(caveatsOf([runOf({ [syncingKafka]: [{ [compilerPercent]: 5 }] })]), ['Kafka not warm'])
+})
+
+t.test("every producer must have twice a syncing Kafka's rate", async (t) => {
+  const producers = workloads.filter(({ command }) => command[0] === 'flood')
+  const run = runOf({ lograft: [{ 'MB/s': 19 }], [syncingKafka]: [{ 'MB/s': 10 }] })
+  t.strictSame(
+    verdictsOf(workloads, Object.fromEntries(producers.map(({ name }) => [name, [run]]))),
+    producers.map(
+      ({ name }) => `${name}: MB/s is 1.90 of a syncing Kafka's: the requirement of 2.00 is MISSED`,
+    ),
+  )
 })
 
 const turn = (rate: number, cpu: number) => ({ 'MB/s': rate, 'CPU s/GB': cpu })
