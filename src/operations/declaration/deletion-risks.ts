@@ -10,13 +10,14 @@ import { listItems } from '../../config/values.ts'
 import { snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 import { growthWarning } from '../add-partitions.ts'
 import {
+  forecastsOf,
   type RetentionPreview,
   shortensRetention,
   snapshotsOf,
   type TopicConfigs,
   undoMsOf,
 } from '../retention/preview.ts'
-import { forecastsOf, kindRisks, previewWarnings, queueLimitWarnings } from '../retention/warnings.ts'
+import { kindRisks, previewWarnings, queueLimitWarnings } from '../retention/warnings.ts'
 import { canonicalValue, defaultAfter, hasPolicy, isSame, type TopicDifference } from './topic-difference.ts'
 import type { TopicState } from './topic-states.ts'
 

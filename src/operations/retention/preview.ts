@@ -28,6 +28,7 @@ import type { LogHolder } from './holds.ts'
 
 export type TopicConfigs = Readonly<Record<string, string>>
 
+/** The timeout of reading the snapshots, and the offsets of the groups that pin them. */
 const snapshotsTimeoutMs = 10_000
 
 /** What retention does with a topic's partitions under the proposed configs. */
@@ -40,7 +41,11 @@ export interface RetentionPreview {
   readonly snapshots: readonly ListedSeries[]
 }
 
+/** The snapshots and their holds are absent if they cannot be listed. */
+export type ExplainedPartition = PartitionRetention & Partial<ReturnType<typeof describeSnapshots>>
+
 export interface ExplainedRetention extends RetentionPreview {
+  readonly partitions: readonly ExplainedPartition[]
   /** The proposed limits that have no effect. */
   readonly ineffective: readonly string[]
   /** Why the client or the brokers would refuse the change. */
@@ -69,11 +74,9 @@ export async function explainRetention(
   }
   const reader = snapshotReader(configs.proposed)
   try {
-    return {
-      ...explained,
-      snapshots: reader ? await snapshotsOf(reader, topic, partitions) : [],
-      snapshotsError: null,
-    }
+    const snapshots = reader ? await snapshotsOf(reader, topic, partitions) : []
+    const described = partitions.map((one) => describeSnapshots(one, snapshots, configs.proposed))
+    return { ...explained, partitions: described, snapshots, snapshotsError: null }
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error
     return { ...explained, snapshots: [], snapshotsError: error }
@@ -99,7 +102,7 @@ export const pinnedGroups = (configs: TopicConfigs): string[] =>
 /** 0 for a broker that lacks the config. */
 export const undoMsOf = (configs: TopicConfigs): number => Number(configs['lograft.snapshot.undo.ms'] ?? 0)
 
-export interface ListedSeries extends SnapshotSeries {
+interface ListedSeries extends SnapshotSeries {
   readonly snapshots: readonly (Snapshot & AgedSnapshot)[]
 }
 
@@ -142,14 +145,6 @@ function logStartBySnapshots(
   return logStartOfSeries(snapshots, policy, pins)
 }
 
-export interface RetentionWithSnapshots extends PartitionRetention {
-  readonly snapshots: (Pick<Snapshot, 'offset' | 'savedAtMs' | 'name' | 'version'> & {
-    readonly bytes: number
-  })[]
-  /** Absent if the partition has only unnamed snapshots. */
-  readonly holders?: LogHolder[]
-}
-
 /** @param all the series of one partition */
 function holdersOf(all: readonly ListedSeries[], logStart: number, configs: TopicConfigs): LogHolder[] {
   const rollbackMs = Math.min(Number(configs['lograft.snapshot.rollback.ms'] ?? 0), Number.MAX_SAFE_INTEGER)
@@ -178,11 +173,11 @@ export function hasNamedHolders(all: readonly SnapshotSeries[]): boolean {
 }
 
 /** Adds a partition's snapshots, and what holds it back under cleanup.policy=snapshot. Its leader knows neither. */
-export function describeSnapshots(
+function describeSnapshots(
   retention: PartitionRetention,
   all: readonly ListedSeries[],
   configs: TopicConfigs,
-): RetentionWithSnapshots {
+) {
   const { outlook, logStart, highWatermark, tiers } = retention
   const own = all.filter(({ partition }) => partition === retention.partition)
   const aged = own.flatMap((series) => series.snapshots).sort((a, b) => a.offset - b.offset)
@@ -218,11 +213,30 @@ export function describeSnapshots(
   return { ...described, outlook: { ...outlook, heldBy: outlook.heldBy ?? heldBy, nextDeletionInMs } }
 }
 
+/** What the proposed configs would delete from each partition, keyed by partition index. */
+export type Forecasts = ReadonlyMap<number, RetentionForecast>
+
+export async function forecastsOf(client: Client, preview: RetentionPreview): Promise<Forecasts> {
+  const { topic, proposed, partitions, snapshots } = preview
+  const admin = client.admin({ timeoutMs: snapshotsTimeoutMs })
+  const pinned = snapshots.length === 0 ? [] : pinnedGroups(proposed)
+  const commits = await Promise.all(pinned.map((groupId) => admin.committedOffsets(groupId)))
+  return new Map(
+    partitions.map((retention) => {
+      const isOwn = ({ partition }: { partition: number }) => partition === retention.partition
+      const pins = commits.map(
+        (offsets) => offsets.find((one) => one.topic === topic && isOwn(one))?.offset ?? -1,
+      )
+      return [retention.partition, previewOf(preview, retention, pins)]
+    }),
+  )
+}
+
 /**
  * Returns which records of a partition the proposed configs would delete, by retention or because a snapshot replaces them.
  * @param pins the committed offsets of the groups whose unread records must be kept; -1 for a group without an offset
  */
-export function previewOf(
+function previewOf(
   { proposed: configs, snapshots: all }: RetentionPreview,
   retention: PartitionRetention,
   pins: readonly number[],

@@ -18,8 +18,8 @@ import { describeHold } from './holds.ts'
 import {
   delayedJobsOf,
   type ExplainedRetention,
-  pinnedGroups,
-  previewOf,
+  type Forecasts,
+  forecastsOf,
   type RetentionPreview,
   settingsRefusalOf,
   shortensRetention,
@@ -27,14 +27,11 @@ import {
   uncoveredBelow,
 } from './preview.ts'
 
-/** What the proposed retention settings would delete from each partition, keyed by partition index. */
-type Forecasts = ReadonlyMap<number, RetentionForecast>
-
 /** All warnings about a change, of which a failure to forecast it is one. */
 export async function changeWarnings(client: Client, explained: ExplainedRetention): Promise<string[]> {
   if (explained.refusal !== null) return [`this change would be refused: ${explained.refusal}`]
   const warnings = await previewWarnings(client, explained).catch(unknownLosses)
-  return [...warnings, ...queueLimitWarnings(explained)]
+  return [...kindRisks(explained.present, explained.proposed), ...warnings, ...queueLimitWarnings(explained)]
 }
 
 const unknownLosses = (error: unknown) => [`it is unknown who would lose records: ${messageOf(error)}`]
@@ -54,21 +51,6 @@ export async function previewWarnings(client: Client, preview: RetentionPreview)
     ...stateWarnings(preview, forecasts),
     ...losses,
   ]
-}
-
-export async function forecastsOf(client: Client, preview: RetentionPreview): Promise<Forecasts> {
-  const { topic, proposed, partitions, snapshots } = preview
-  const pinned = snapshots.length === 0 ? [] : pinnedGroups(proposed)
-  const commits = await Promise.all(pinned.map((groupId) => client.admin().committedOffsets(groupId)))
-  return new Map(
-    partitions.map((retention) => {
-      const isOwn = ({ partition }: { partition: number }) => partition === retention.partition
-      const pins = commits.map(
-        (offsets) => offsets.find((one) => one.topic === topic && isOwn(one))?.offset ?? -1,
-      )
-      return [retention.partition, previewOf(preview, retention, pins)]
-    }),
-  )
 }
 
 function deletionWarnings(

@@ -1,18 +1,18 @@
 /** What removes each segment of a topic, when, and what holds it back; and what a changed policy would delete. */
 
 import type { FastifyInstance } from 'fastify'
-import type { Client, PartitionRetention } from '../../../../client/client.ts'
+import type { Client } from '../../../../client/client.ts'
+import type { RetentionForecast } from '../../../../client/internal.ts'
 import type { GroupPosition, GroupReport } from '../../../broker/status.ts'
 import { plainValue } from '../../../config/plain-values.ts'
 import { topicConfigOf } from '../../../config/topic-settings.ts'
 import { lagOf, startOffsetOf } from '../../../machines/share-state/state.ts'
 import {
   delayedJobsOf,
-  describeSnapshots,
+  type ExplainedPartition,
   explainRetention,
-  type ListedSeries,
+  forecastsOf,
   pinnedGroups,
-  previewOf,
   shortensRetention,
   type TopicConfigs,
 } from '../../../operations/retention/preview.ts'
@@ -29,7 +29,7 @@ import { fromLeaders, partitionsWithLeaders, readerOf, topicMetadataOf } from '.
 
 type RetentionRequest = OperationRequest<(typeof retentionApi)['GET /api/topics/:topic/retention']>
 
-/** `brokerClient` lists snapshots, which the preview needs whether or not the caller may read them. */
+/** `brokerClient` reads snapshots and pins, which the preview needs whether or not the caller may read them. */
 export function retentionRoutes(
   app: FastifyInstance,
   { reports, clock }: HttpContext,
@@ -38,51 +38,34 @@ export function retentionRoutes(
   const access = needsTopic('DescribeConfigs')
 
   serve(app, retentionApi['GET /api/topics/:topic/retention'], access, async (request) => {
-    const { partitions, proposed, snapshots, snapshotsError } = (await explain(request, brokerClient))
-      .explained
     // The segments are of use without the snapshots, whose partitions may have no leader.
-    return partitions.map((one) =>
-      snapshotsError ? withTimestamps(one) : withSnapshots(one, snapshots, proposed),
-    )
+    return (await explain(request, brokerClient)).explained.partitions.map(withTimestamps)
   })
 
   serve(app, retentionApi['GET /api/topics/:topic/timeline'], access, async (request) => {
     const { topic, asked, explained } = await explain(request, brokerClient)
-    const {
-      present,
-      proposed: configs,
-      partitions,
-      snapshots,
-      snapshotsError,
-      ineffective,
-      refusal,
-    } = explained
+    const { present, proposed, partitions, snapshotsError, ineffective, refusal } = explained
     if (snapshotsError) throw snapshotsError
     const timeMs = Math.round(clock.now())
     const groups = await reports.groups([topic.topicId])
-    const available = new Set(partitions.map(({ partition }) => partition))
     const visible = describable(groups.items, callerOf(request))
-    const queues = shortensRetention(present, configs) ? visible.filter(({ type }) => type === 'share') : []
+    const queues = shortensRetention(present, proposed) ? visible.filter(({ type }) => type === 'share') : []
     const delayedJobs = []
     for (const { groupId } of queues)
       delayedJobs.push({ groupId, jobs: await delayedJobsOf(brokerClient, groupId, topic.name) })
-    const forecasted = partitions.map((retention) => ({
-      retention,
-      forecast: previewOf(explained, retention, pinsOf(configs, groups.items, retention.partition)),
-    }))
-    const risks = risksOfChange(
-      explained,
-      new Map(forecasted.map(({ retention, forecast }) => [retention.partition, forecast])),
-    )
+    const forecasts = await forecastsOf(brokerClient, explained)
+    const risks = risksOfChange(explained, forecasts)
     return {
       timeMs,
       refusal,
       ...(ineffective.length > 0 && { warnings: [...ineffective] }),
       ...(risks.length > 0 && { risks }),
       delayedJobs: delayedJobs.filter(({ jobs }) => jobs > 0),
-      partitions: forecasted.map(({ retention, forecast: { now, soon, held } }) => {
+      partitions: partitions.map((retention) => {
+        const { now, soon, held } = forecasts.get(retention.partition) as RetentionForecast
         return {
-          ...withSnapshots(retention, snapshots, configs),
+          snapshots: [],
+          ...withTimestamps(retention),
           groups: visible.flatMap((group) => {
             const position = positionOf(group, retention.partition)
             if (position === undefined) return []
@@ -101,7 +84,7 @@ export function retentionRoutes(
           deletionHeld: held,
         }
       }),
-      unavailablePartitions: asked.flatMap(({ partition }) => (available.has(partition) ? [] : partition)),
+      unavailablePartitions: asked.flatMap(({ partition }) => (forecasts.has(partition) ? [] : partition)),
     }
   })
 }
@@ -135,26 +118,11 @@ function assumedConfigs(set: readonly string[]): TopicConfigs {
   return Object.fromEntries(entries)
 }
 
-const withTimestamps = (retention: PartitionRetention) => ({
+const withTimestamps = (retention: ExplainedPartition) => ({
   ...retention,
   segments: retention.segments.map((segment) => ({ ...segment, maxTimestamp: segment.maxTimestamp ?? null })),
 })
 
-function withSnapshots(
-  retention: PartitionRetention,
-  snapshots: readonly ListedSeries[],
-  configs: TopicConfigs,
-) {
-  const described = describeSnapshots(retention, snapshots, configs)
-  return { ...withTimestamps(described), snapshots: described.snapshots }
-}
-
 /** Finds a group's position in a partition. The report was requested for one topic, so it has no other. */
-const positionOf = (group: GroupReport | undefined, partition: number): GroupPosition | undefined =>
-  group?.topics[0]?.partitions.find(({ index }) => index === partition)
-
-/** The committed offsets of the pinned groups. A share group has none, so it counts as -1. */
-function pinsOf(configs: TopicConfigs, groups: readonly GroupReport[], partition: number): number[] {
-  const pinned = (id: string) => groups.find(({ groupId, type }) => groupId === id && type !== 'share')
-  return pinnedGroups(configs).map((id) => positionOf(pinned(id), partition)?.endOffset ?? -1)
-}
+const positionOf = (group: GroupReport, partition: number): GroupPosition | undefined =>
+  group.topics[0]?.partitions.find(({ index }) => index === partition)

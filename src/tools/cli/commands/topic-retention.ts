@@ -9,9 +9,8 @@ import {
   type LogHolder,
 } from '../../../operations/retention/holds.ts'
 import {
-  describeSnapshots,
+  type ExplainedPartition,
   explainRetention,
-  type RetentionWithSnapshots,
   type TopicConfigs,
   undoMsOf,
 } from '../../../operations/retention/preview.ts'
@@ -27,9 +26,6 @@ import { type ClientFlags, withClient } from '../with-client.ts'
 interface RetentionFlags extends ClientFlags {
   readonly set?: Readonly<Record<string, string>>
 }
-
-/** The snapshots are absent if they cannot be listed. */
-type Described = PartitionRetention & Partial<RetentionWithSnapshots>
 
 const shownSettings = ['cleanup.policy', 'retention.ms', 'retention.bytes']
 const tierSettings = ['local.retention.ms', 'local.retention.bytes']
@@ -47,11 +43,8 @@ export function runTopicRetention(name: string, flags: RetentionFlags): Promise<
       assumed,
       (configs) => (hasSnapshotPolicy(configs['cleanup.policy']) ? client : null),
     )
-    const { proposed, snapshots, snapshotsError } = explained
+    const { partitions: found, proposed, snapshots, snapshotsError } = explained
     if (snapshotsError) printWarning(`the snapshots of ${name} are unknown: ${snapshotsError.message}`)
-    const found = snapshotsError
-      ? described
-      : described.map((one) => describeSnapshots(one, snapshots, proposed))
     if (flags.json === true) for (const partition of found) await printJson(partition)
     else await printRetention(name, found, proposed, Object.keys(assumed))
     for (const warning of explained.ineffective) printWarning(warning)
@@ -63,7 +56,7 @@ export function runTopicRetention(name: string, flags: RetentionFlags): Promise<
 
 async function printRetention(
   name: string,
-  found: readonly Described[],
+  found: readonly ExplainedPartition[],
   configs: TopicConfigs,
   assumed: readonly string[],
 ): Promise<void> {
@@ -118,13 +111,13 @@ async function printRetention(
 }
 
 /** Scripts read the table, so a pipe gets the summary only if the table alone would mislead. */
-function addsToTable({ logStart, outlook, snapshots = [], segments: [first] }: Described): boolean {
+function addsToTable({ logStart, outlook, snapshots = [], segments: [first] }: ExplainedPartition): boolean {
   const isOlder =
     first !== undefined && duration(outlook?.oldestAgeMs ?? first.ageMs) !== duration(first.ageMs)
   return logStart > 0 || snapshots.length > 0 || isOlder || typeof outlook?.heldBy === 'string'
 }
 
-function summaryOf({ logStart, highWatermark, outlook, snapshots = [] }: Described): string {
+function summaryOf({ logStart, highWatermark, outlook, snapshots = [] }: ExplainedPartition): string {
   const { oldestAgeMs = null, nextDeletionInMs = null, heldBy = null, overdueMs = 0 } = outlook ?? {}
   return [
     `log start ${logStart}`,

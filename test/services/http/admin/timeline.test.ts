@@ -85,6 +85,8 @@ t.test('snapshots and pinned groups', async (t) => {
   t.hasStrict((await timeline('events')).snapshots, whole([1, 3, 5].map((offset) => ({ offset, bytes: 5 }))))
   const keepOne = (pins: string) => ({ 'lograft.snapshot.keep': '1', 'lograft.snapshot.pin.groups': pins })
   t.equal((await timeline('events', keepOne('unknown'))).deletion.records, 0)
+  await client.admin().createQueue('workers')
+  t.equal((await timeline('events', keepOne('workers'))).deletion.records, 0, 'a share group has no commits')
   t.hasStrict((await previewAndApply('events', keepOne('slow'))).deletion, { logStart: 2, segments: 1 })
   t.hasStrict((await previewAndApply('events', keepOne(''))).deletion, { logStart: 5, segments: 3 })
 })

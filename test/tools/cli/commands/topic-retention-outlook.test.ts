@@ -191,6 +191,7 @@ t.test('a preview of a queue tells what its jobs hold back, and what would be re
   await write('mails', 'a', 'b')
   const warnings = async (set: string) => (await run('topic', 'retention', 'mails', '--set', set)).stderr
   t.match(await warnings('retention.ms=1min'), /delete 2 records after the hold by unfinished jobs/)
+  t.match(await warnings('lograft.queue=false'), /retention also deletes unfinished jobs/)
   t.match(
     await warnings('cleanup.policy=compact'),
     /this change would be refused: .*must be delete in a queue/,
