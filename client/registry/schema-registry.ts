@@ -81,6 +81,11 @@ export interface CompatibilityResult {
   readonly messages: readonly string[]
 }
 
+interface FoundVersion extends Pick<SchemaVersion, 'subject' | 'id' | 'version' | 'schema'> {
+  readonly guid?: string
+  readonly ruleSet?: object | undefined
+}
+
 interface ErrorBody {
   readonly error_code?: number
   readonly message?: string
@@ -287,6 +292,17 @@ export class SchemaRegistry {
     const id = scope?.clusters?.['kafka-cluster']
     if (typeof id === 'string') return id
     throw new RegistryFailed(`schema registry: GET ${path}: the response has no cluster id`, 200, 0)
+  }
+
+  /** @internal As `lookup`, but never cached, and returns the whole version. */
+  lookupVersion(subject: string, schema: NewSchema): Promise<FoundVersion> {
+    return this.#request('POST', subjectPath(subject), schema)
+  }
+
+  /** @internal Returns the level that is set on the subject itself. @throws RegistryFailed 404 without a config */
+  async ownCompatibility(subject: string): Promise<string | undefined> {
+    return (await this.#request<{ compatibilityLevel?: string }>('GET', configPath(subject)))
+      .compatibilityLevel
   }
 
   /** @internal For lograft's own tools, which use routes that have no method here. */

@@ -6,10 +6,11 @@ import { brokerPrincipal } from '../../base/request-origin.ts'
 import type { Gateway } from '../../services/gateway/gateway.ts'
 import { GatewayClient } from '../../services/gateway/gateway-client.ts'
 import { OperationFailed } from '../errors.ts'
-import { applySchemas, type LocalRegistry } from './apply-schemas.ts'
 import type { ClusterDeclaration } from './declaration.ts'
 import { executePlan } from './execute-plan.ts'
+import { localRegistry, type RegistryServices } from './local-registry.ts'
 import { planDeclaration } from './plan.ts'
+import { changeSchemas, planSchemas } from './schema-plan.ts'
 
 /**
  * @param services those of a broker in a cluster in which all brokers have registered
@@ -17,11 +18,13 @@ import { planDeclaration } from './plan.ts'
  * @throws DeclarationError
  */
 export async function applyAtStart(
-  services: LocalRegistry & { readonly gateway: Gateway },
+  services: RegistryServices & { readonly gateway: Gateway },
   declaration: ClusterDeclaration,
   { isFirstStart, nowMs }: { readonly isFirstStart: boolean; readonly nowMs: number },
 ): Promise<void> {
-  const registered = await applySchemas(services, declaration, nowMs)
+  const registry = localRegistry(services, nowMs)
+  // The schemas are registered before the records are checked, because an exported record may name one by its id.
+  await changeSchemas(registry, await planSchemas(registry, declaration.schemas))
   const client = new GatewayClient(services.gateway, {
     origin: {
       listener: 'TESTKIT',
@@ -32,7 +35,7 @@ export async function applyAtStart(
     event: 'registry.client',
     onEvent: () => {},
   })
-  const target = { client, registry: null, registered }
+  const target = { client, registry }
   const created: string[] = []
   try {
     const start = isFirstStart ? 'first' : 'later'

@@ -4,8 +4,8 @@ import { type Cluster, mapConcurrently } from '../../../client/internal.ts'
 import { count, named } from '../../base/wording.ts'
 import { OperationFailed } from '../errors.ts'
 import { DeclarationError } from './declaration-error.ts'
-import { type ApplyPlan, type ApplyTarget, codecsFor, encodedSeedsOf, type TopicPlan } from './plan.ts'
-import { changeSchema, planSchemas } from './schema-plan.ts'
+import { type ApplyPlan, type ApplyTarget, encodedSeedsOf, type TopicPlan } from './plan.ts'
+import { changeSchemas, planSchemas, seedSchemasOf } from './schema-plan.ts'
 import { produceSeeds, seedProducerOptions } from './seed-records.ts'
 import { changeTopic } from './topic-changes.ts'
 import { becomesQueue, differenceOf, isChange } from './topic-difference.ts'
@@ -20,11 +20,10 @@ export const changeCount = ({ schemas, topics }: ApplyPlan): number =>
 
 /** @throws OperationFailed that says how far it got */
 export async function executePlan(
-  target: ApplyTarget,
+  { client, registry }: ApplyTarget,
   plan: ApplyPlan,
   onCreated?: (topic: string) => void,
 ): Promise<void> {
-  const { client, registry } = target
   const admin = client.admin()
   const isFirstStart = plan.options.start === 'first'
   const getsSeeds = ({ state }: TopicPlan): boolean => state === null || isFirstStart
@@ -34,14 +33,11 @@ export async function executePlan(
   try {
     let { schemas } = plan
     if (registry !== null && schemas.changes.length > 0) {
-      for (const change of schemas.changes) {
-        await changeSchema(registry, change)
-        done++
-      }
+      await changeSchemas(registry, schemas, () => done++)
       // The records need the ids that the schemas have just got.
       schemas = await planSchemas(registry, plan.declaration.schemas)
     }
-    const codecs = await codecsFor(target, changed.filter(getsSeeds), schemas)
+    const codecs = await seedSchemasOf(schemas, changed.filter(getsSeeds))
     const producer = client.producer({ ...seedProducerOptions, createTopics: false })
     const change = async (topic: TopicPlan): Promise<void> => {
       const seeds = getsSeeds(topic) ? encodedSeedsOf(topic.declared, codecs) : []

@@ -1,5 +1,5 @@
 /** Compares a declaration file with a cluster, and validates every change, without making any. */
-import { type Admin, type Client, KafkaError, type SchemaRegistry } from '../../../client/client.ts'
+import { type Admin, type Client, KafkaError } from '../../../client/client.ts'
 import {
   type Cluster,
   configOfEach,
@@ -15,8 +15,8 @@ import { batchHeaderSize } from '../../records/batch.ts'
 import type { ClusterDeclaration, DeclaredTopic } from './declaration.ts'
 import { DeclarationError } from './declaration-error.ts'
 import { movedKeysWarning, risksOf } from './deletion-risks.ts'
-import { planSchemas, type SchemaPlan, seedSchemasOf } from './schema-plan.ts'
-import { type EncodedSeed, encodeSeed, type SeedSchema, seedSchemaNames } from './seed-records.ts'
+import { planSchemas, type SchemaPlan, seedSchemasOf, type TargetRegistry } from './schema-plan.ts'
+import { type EncodedSeed, encodeSeed, type SeedSchema } from './seed-records.ts'
 import { changeTopic } from './topic-changes.ts'
 import { differenceOf, hasPolicy, isChange, isQueue, type TopicDifference } from './topic-difference.ts'
 import { sizeConflictOf, topicError } from './topic-rules.ts'
@@ -25,9 +25,7 @@ import { readTopicStates, type TopicLookup } from './topic-states.ts'
 export interface ApplyTarget {
   readonly client: Client
   /** null if the file has no schemas. */
-  readonly registry: SchemaRegistry | null
-  /** The schemas of the records, if the caller has registered them itself instead of giving a registry. */
-  readonly registered?: readonly SeedSchema[]
+  readonly registry: TargetRegistry | null
 }
 
 export interface PlanOptions {
@@ -70,11 +68,10 @@ const conflictAdvice = {
 }
 
 export async function planDeclaration(
-  target: ApplyTarget,
+  { client, registry }: ApplyTarget,
   declaration: ClusterDeclaration,
   options: PlanOptions,
 ): Promise<ApplyPlan> {
-  const { client, registry } = target
   const admin = client.admin()
   const rejections: DeclarationError[] = []
   const conflicts: DeclarationError[] = []
@@ -135,7 +132,7 @@ export async function planDeclaration(
   const checks = [checkNames, checkPartitionLimit, ...(schemas === null ? [] : [checkSeeds])]
   // The brokers validate each topic by itself, and no record.
   if (rejections.length === 0 && topics.some(isChange))
-    for (const check of checks) await check({ target, admin, topics, schemas: schemas ?? none }).catch(reject)
+    for (const check of checks) await check({ admin, topics, schemas: schemas ?? none }).catch(reject)
   rejections.sort((a, b) => (a.line ?? 0) - (b.line ?? 0))
   return { options, declaration, schemas: schemas ?? none, topics, conflicts, rejections }
 }
@@ -168,7 +165,6 @@ function notesOf({ declared, state, kept }: TopicDifference, incomplete: Readonl
 }
 
 interface Draft {
-  readonly target: ApplyTarget
   readonly admin: Admin
   readonly topics: readonly TopicPlan[]
   readonly schemas: SchemaPlan
@@ -205,10 +201,10 @@ async function checkPartitionLimit({ admin, topics }: Draft): Promise<void> {
   }
 }
 
-async function checkSeeds({ target, admin, topics, schemas }: Draft): Promise<void> {
+async function checkSeeds({ admin, topics, schemas }: Draft): Promise<void> {
   const seeded = topics.filter(({ declared, state }) => state === null && declared.records.length > 0)
   if (seeded.length === 0) return
-  const codecs = await codecsFor(target, seeded, schemas)
+  const codecs = await seedSchemasOf(schemas, seeded)
   const defaultBytesMax = await brokerLimit(admin, 'message.max.bytes')
   for (const { declared, size } of seeded) {
     const bytesMax = Number(declared.configs['max.message.bytes'] ?? defaultBytesMax ?? Infinity)
@@ -223,20 +219,6 @@ async function checkSeeds({ target, admin, topics, schemas }: Draft): Promise<vo
         throw new DeclarationError(at, `the record is larger than max.message.bytes, which is ${bytesMax}`)
     }
   }
-}
-
-export async function codecsFor(
-  { registered }: ApplyTarget,
-  topics: readonly TopicDifference[],
-  schemas: SchemaPlan,
-): Promise<readonly SeedSchema[]> {
-  return (
-    registered ??
-    (await seedSchemasOf(
-      schemas,
-      new Set(topics.flatMap(({ declared }) => declared.records.flatMap(seedSchemaNames))),
-    ))
-  )
 }
 
 export function encodedSeedsOf(

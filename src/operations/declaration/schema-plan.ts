@@ -2,13 +2,28 @@
 import { type NewSchema, RegistryFailed, type SchemaRegistry } from '../../../client/client.ts'
 import { messageOf } from '../../base/errors.ts'
 import { encryptionRuleOf, parseRuleSet } from '../../services/registry/contract.ts'
+import { RegistryError } from '../../services/registry/errors.ts'
 import { registeredSource } from '../../services/registry/registered-source.ts'
 import { type Direction, schemaTasks } from '../../services/registry/schema-tasks.ts'
 import { parseLevel } from '../../services/registry/setting-values.ts'
 import { loadCodec, type SchemaSource } from '../../services/registry/value-codec.ts'
 import type { DeclaredSchema } from './declaration.ts'
 import { DeclarationError } from './declaration-error.ts'
-import type { SeedSchema } from './seed-records.ts'
+import { type SeedSchema, seedSchemaNames } from './seed-records.ts'
+import type { TopicDifference } from './topic-difference.ts'
+
+/** A registry that is reached over HTTP, or the one inside a starting broker. */
+export type TargetRegistry = Pick<
+  SchemaRegistry,
+  | 'versions'
+  | 'version'
+  | 'lookupVersion'
+  | 'registerVersion'
+  | 'checkCompatibility'
+  | 'compatibility'
+  | 'ownCompatibility'
+  | 'setCompatibility'
+>
 
 export type SchemaChange =
   | {
@@ -33,12 +48,7 @@ interface Version {
   readonly source: () => Promise<SchemaSource>
 }
 
-interface StoredVersion {
-  readonly id: number
-  readonly version: number
-  readonly guid?: string
-  readonly ruleSet?: object
-}
+type StoredVersion = Awaited<ReturnType<TargetRegistry['lookupVersion']>>
 
 export interface SchemaPlan {
   /** In the order in which they must be made. */
@@ -49,7 +59,7 @@ export interface SchemaPlan {
 
 /** @throws DeclarationError */
 export async function planSchemas(
-  registry: SchemaRegistry,
+  registry: TargetRegistry,
   schemas: readonly DeclaredSchema[],
 ): Promise<SchemaPlan> {
   const planner = new SchemaPlanner(registry)
@@ -60,19 +70,36 @@ export async function planSchemas(
 }
 
 /** @throws DeclarationError */
-export function changeSchema(registry: SchemaRegistry, change: SchemaChange): Promise<void> {
-  const { subject } = change.declared
-  return located(change.declared, async () => {
-    if (change.kind === 'compatibility') return registry.setCompatibility(subject, change.to)
-    const { version } = await registry.registerVersion(subject, change.schema)
-    // The references of later schemas name the planned version.
-    if (version !== change.version)
-      throw new Error(`it became version ${version}, not ${change.version} as planned`)
-  })
+export async function changeSchemas(
+  registry: TargetRegistry,
+  { changes }: SchemaPlan,
+  onChanged?: () => void,
+): Promise<void> {
+  // A schema that only spells an earlier one differently gets that version, so the planned numbers may be too high.
+  const actual = new Map<string, number>()
+  const keyOf = (subject: string, planned: number) => `${planned} ${subject}`
+  for (const change of changes) {
+    const { declared } = change
+    await located(declared, async () => {
+      if (change.kind === 'compatibility') return registry.setCompatibility(declared.subject, change.to)
+      const references = (change.schema.references ?? []).map((one, index) => ({
+        ...one,
+        version:
+          declared.references[index]?.version ?? actual.get(keyOf(one.subject, one.version)) ?? one.version,
+      }))
+      const { version } = await registry.registerVersion(declared.subject, { ...change.schema, references })
+      actual.set(keyOf(declared.subject, change.version), version)
+    })
+    onChanged?.()
+  }
 }
 
 /** A version that is not registered yet gets the id 0, which serves to validate records. */
-export function seedSchemasOf({ versions }: SchemaPlan, needed: ReadonlySet<unknown>): Promise<SeedSchema[]> {
+export function seedSchemasOf(
+  { versions }: SchemaPlan,
+  topics: readonly TopicDifference[],
+): Promise<SeedSchema[]> {
+  const needed = new Set(topics.flatMap(({ declared }) => declared.records.flatMap(seedSchemaNames)))
   const used = versions.filter(({ subject, stored }) =>
     [subject, stored?.id ?? '', stored?.guid ?? ''].some((name) => needed.has(name)),
   )
@@ -95,7 +122,8 @@ async function located(declared: DeclaredSchema, work: () => Promise<void>): Pro
 
 function unlessMissing<T>(request: Promise<T>): Promise<T | null> {
   return request.catch((error: unknown) => {
-    if (error instanceof RegistryFailed && error.status === 404) return null
+    if ((error instanceof RegistryFailed || error instanceof RegistryError) && error.status === 404)
+      return null
     throw error
   })
 }
@@ -103,7 +131,7 @@ function unlessMissing<T>(request: Promise<T>): Promise<T | null> {
 class SchemaPlanner implements SchemaPlan {
   readonly changes: SchemaChange[] = []
   readonly versions: Version[] = []
-  readonly #registry: SchemaRegistry
+  readonly #registry: TargetRegistry
   /** For each subject, the latest declaration that names a level. */
   readonly #declaredLevels = new Map<string, DeclaredSchema>()
   /** The level of each subject after the changes so far. */
@@ -111,7 +139,7 @@ class SchemaPlanner implements SchemaPlan {
   /** The new versions, keyed by their subject and content. */
   readonly #added = new Map<string, Version>()
 
-  constructor(registry: SchemaRegistry) {
+  constructor(registry: TargetRegistry) {
     this.#registry = registry
   }
 
@@ -156,12 +184,14 @@ class SchemaPlanner implements SchemaPlan {
     this.changes.push({ kind: 'version', declared, version: planned.version, schema })
   }
 
-  /** Adds a change if the subject's level differs from the one that was declared last. */
+  /** Adds a change if the subject's own level differs from the one that was declared last. */
   async planLevel(subject: string): Promise<void> {
     const declared = this.#declaredLevels.get(subject)
     if (declared?.compatibility === undefined) return
     const [from, to] = [await this.#levelOf(subject), declared.compatibility]
-    if (from !== to) this.changes.push({ kind: 'compatibility', declared, from, to })
+    // A level that the subject only inherits does not count, because the registry's default may change.
+    const own = this.#levels.get(subject) ?? (await unlessMissing(this.#registry.ownCompatibility(subject)))
+    if (own !== to) this.changes.push({ kind: 'compatibility', declared, from, to })
     this.#levels.set(subject, to)
   }
 
@@ -193,8 +223,12 @@ class SchemaPlanner implements SchemaPlan {
   }
 
   async #lookUp(subject: string, schema: NewSchema): Promise<StoredVersion | null> {
-    const path = `/subjects/${encodeURIComponent(subject)}`
-    return (await unlessMissing(this.#registry.request('POST', path, schema))) as StoredVersion | null
+    const registry = this.#registry
+    const found = await unlessMissing(registry.lookupVersion(subject, schema))
+    if (found === null || found.subject === subject) return found
+    // The other subject is the target of an alias, or only has the same name in a different context.
+    if (!(await unlessMissing(registry.versions(subject)))?.includes(found.version)) return null
+    return (await registry.version(subject, found.version)).schema === found.schema ? found : null
   }
 
   /** Runs the checks of lograft's registry, with the versions and the level that the subject will have by then. */

@@ -8,7 +8,7 @@ import type { SchemaSource } from './value-codec.ts'
  * @param sources null while the references of that version are being fetched
  */
 export async function registeredSource(
-  registry: SchemaRegistry,
+  registry: Pick<SchemaRegistry, 'version'>,
   registered: RegisteredSchema,
   sources = new Map<string, SchemaSource | null>(),
 ): Promise<SchemaSource> {

@@ -20,9 +20,9 @@ export function planLines({ schemas, topics }: ApplyPlan): string[] {
 
 function schemaLine(change: SchemaChange): string {
   const { subject } = change.declared
-  return change.kind === 'version'
-    ? `+ schema ${subject}: version ${change.version}`
-    : `~ schema ${subject}: compatibility ${change.from} -> ${change.to}`
+  if (change.kind === 'version') return `+ schema ${subject}: version ${change.version}`
+  const { from, to } = change
+  return `~ schema ${subject}: compatibility ${from === to ? `${from} (default)` : from} -> ${to}`
 }
 
 function topicLines(topic: TopicPlan): string[] {

@@ -49,6 +49,41 @@ t.test('an incompatible schema needs a level that allows it', async (t) => {
   t.equal(await apply(schemasFile(`${changed}, compatibility: FULL`)), 1, 'only the level differs')
 })
 
+t.test('a reference names the version that a second spelling has got', async (t) => {
+  const file = schemasFile(
+    'subject: spelled, type: avro, schema: { type: fixed, name: F, size: 1 }',
+    `subject: spelled, type: avro, schema: '{ "size": 1, "name": "F", "type": "fixed" }'`,
+    `subject: holder, ${record('H', 'F')}, references: [{ name: F, subject: spelled }]`,
+  )
+  await apply(file)
+  t.match(await registry.version('holder', 1), whole({ references: [{ subject: 'spelled', version: 1 }] }))
+  t.equal(await apply(file), 0)
+})
+
+t.test('a declared level is set even if it is the default, which may change', async (t) => {
+  const file = schemasFile(`subject: strict, ${record('S', 'int')}, compatibility: BACKWARD`)
+  t.equal(planLines(await plan(file))[0], '~ schema strict: compatibility BACKWARD (default) -> BACKWARD')
+  t.strictSame([await apply(file), await apply(file)], [2, 0])
+  await registry.setCompatibility(null, 'NONE')
+  t.equal(await registry.compatibility('strict'), 'BACKWARD')
+  await registry.setCompatibility(null, 'BACKWARD')
+})
+
+t.test(
+  'a schema is registered although a different context has it, but not if an alias has it',
+  async (t) => {
+    const fileFor = (subject: string, type: string) =>
+      schemasFile(`subject: '${subject}', ${record('P', type)}`)
+    for (const type of ['int', 'long']) {
+      await apply(fileFor(':.staging:promoted', type))
+      t.equal(await apply(fileFor('promoted', type)), 1)
+    }
+    t.strictSame(await registry.versions('promoted'), [1, 2])
+    await registry.request('PUT', '/config/nickname', { alias: 'promoted' })
+    t.equal(await apply(fileFor('nickname', 'long')), 0)
+  },
+)
+
 t.test('a mistake in a later schema or in a record registers nothing', async (t) => {
   const valid = `subject: t-value, ${record('T', 'int')}`
   const cases: [file: string, expected: RegExp][] = [

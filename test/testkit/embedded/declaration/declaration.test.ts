@@ -202,6 +202,17 @@ t.test('what the brokers reject names its line, and leaves no topic half seeded'
   await cluster.stop()
 })
 
+t.test('a mistake in a schema registers none, and a second spelling is the same version', async (t) => {
+  const write = writerFor(t)
+  const dataDir = join(t.testdirName, 'data')
+  const fileWith = (...schemas: string[]) =>
+    write(`schemas:\n${schemas.map((one) => `- { subject: s, type: avro, schema: ${one} }\n`).join('')}`)
+  await t.rejects(startCluster({ dataDir, file: fileWith('int', 'string') }), /line 3: .*incompatible/)
+  const cluster = await startCluster({ dataDir, file: fileWith('string', '{ type: string }', 'bytes') })
+  t.strictSame(await (await fetch(`${cluster.brokers[0]?.http}/subjects/s/versions`)).json(), [1, 2])
+  await cluster.stop()
+})
+
 t.test('the line is named also when topics cannot be deleted', async (t) => {
   const file = writerFor(t)(withRecords('{value: 1, partition: 1}'))
   await t.rejects(startCluster({ file, settings: { 'delete.topic.enable': false } }), /line 4: .*partition/)
