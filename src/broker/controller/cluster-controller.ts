@@ -145,6 +145,7 @@ export class ClusterController implements Controller {
         `topic '${partitions.topic}' is internal: its partitions are fixed`,
       )
     }
+    refuseForSchemasTopic(partitions.topic, 'get more partitions')
     const reply = await this.#options.commands.execute({
       type: 'createPartitions',
       ...partitions,

@@ -16,6 +16,7 @@ t.test('requests that would lose schemas are refused, and the registry keeps wor
     body: { ...refused, detail: /holds the schema registry.*delete their subjects/ },
   })
   await t.rejects(admin.deleteRecords([{ topic: '_schemas', partition: 0, before: 1 }]), refused)
+  await t.rejects(admin.createPartitions('_schemas', 2), refused)
   const configure = (name: string, value: string) =>
     request('PATCH', '/api/topics/_schemas/configs', { [name]: value })
   for (const [name, value] of Object.entries({

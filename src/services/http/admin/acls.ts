@@ -1,8 +1,7 @@
 /** /api/acls: access control lists. */
 import type { FastifyInstance } from 'fastify'
-import { Refused } from '../../../base/errors.ts'
+import { addAcls } from '../../../operations/add-acls.ts'
 import type { Acl } from '../../../protocol/acl.ts'
-import { checkAcl } from '../../../protocol/check-acl.ts'
 import { callerOf } from '../access/caller.ts'
 import { needsAdministrator } from '../access/route-access.ts'
 import { securityApi } from '../operations/security.ts'
@@ -20,8 +19,7 @@ export function aclRoutes(app: FastifyInstance): void {
   )
 
   serve(app, securityApi['POST /api/acls'], needsAdministrator('Alter'), async (request, reply) => {
-    checkAll(request.body)
-    await callerOf(request).client.admin().createAcls(request.body)
+    await addAcls(callerOf(request).client.admin(), request.body)
     return reply.code(204).send()
   })
 
@@ -39,13 +37,4 @@ export function aclRoutes(app: FastifyInstance): void {
     await admin.deleteAcls([acl])
     return reply.code(204).send()
   })
-}
-
-/** CreateAcls would create the valid ones, and so could allow something without the denial that was to limit it. */
-function checkAll(acls: readonly Acl[]): void {
-  try {
-    for (const acl of acls) checkAcl(acl)
-  } catch (error) {
-    throw error instanceof Refused ? new HttpProblem(400, 'Invalid request', error.detail, error.code) : error
-  }
 }

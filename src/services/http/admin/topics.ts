@@ -5,6 +5,7 @@ import type { BrokerStatus } from '../../../broker/status.ts'
 import { plainValues } from '../../../config/plain-values.ts'
 import { table, topicSettingDefaults } from '../../../config/table.ts'
 import { growthWarning } from '../../../operations/add-partitions.ts'
+import { alterConfigs } from '../../../operations/alter-configs.ts'
 import { executeTrim, planTrim } from '../../../operations/trim/trim-topic.ts'
 import { onTopic } from '../../../protocol/acl.ts'
 import { schemasTopicName } from '../../../protocol/schemas-topic.ts'
@@ -142,9 +143,13 @@ export function topicRoutes(app: FastifyInstance, { reports, status }: HttpConte
     async (request, reply) => {
       const { params, query, body } = request
       if (query.topicId !== undefined) await topicToChange(request)
-      await callerOf(request)
-        .client.admin()
-        .alterConfigs({ type: 'topic', name: params.topic }, plainValues(body))
+      const admin = callerOf(request).client.admin()
+      await alterConfigs(
+        admin,
+        { type: 'topic', name: params.topic },
+        plainValues(body),
+        'cannot restore the default',
+      )
       return reply.code(204).send()
     },
   )

@@ -2,6 +2,7 @@
 
 import { canonicalAddress } from '../../../base/ip-address.ts'
 import { aclKey } from '../../../machines/security/acl-index.ts'
+import { addAcls } from '../../../operations/add-acls.ts'
 import { type Acl, type AclFilter, aclWildcard } from '../../../protocol/acl.ts'
 import {
   hasOperations,
@@ -51,23 +52,10 @@ export function runAclAdd(flags: RuleFlags & PatternFlags<'literal' | 'prefixed'
   const acls = namedPermissions(flags).flatMap((permission) =>
     subjects.map((subject): Acl => ({ ...permission, ...patternOf(permission, flags), ...subject })),
   )
-  for (const acl of acls) checkAsterisk(acl)
   return withClient(flags, async (client) => {
-    await client.admin().createAcls(acls)
+    await addAcls(client.admin(), acls)
     await printAcls(acls, flags, 'added')
   })
-}
-
-/**
- * Rejects a misplaced asterisk. Such an ACL is valid but matches nothing that was meant, so a denial would silently
- * have no effect.
- */
-function checkAsterisk({ resourceType, resourceName, patternType }: Acl): void {
-  const isWildcard = resourceName === aclWildcard && patternType === 'Literal'
-  if (resourceType !== 'Topic' || isWildcard || !resourceName.includes(aclWildcard)) return
-  throw new UsageError(
-    `no topic is named '${resourceName}': use --topic '*' for all topics, or a prefix without * and --resource-pattern-type prefixed`,
-  )
 }
 
 export function runAclList(

@@ -1,5 +1,5 @@
 /** `lograft cluster alter` */
-import { isSettingName } from '../../../config/settings.ts'
+import { alterConfigs } from '../../../operations/alter-configs.ts'
 import { type ConfigChangeFlags, configChangesOf } from '../config-changes.ts'
 import { UsageError } from '../errors.ts'
 import { print, printJson } from '../terminal.ts'
@@ -16,16 +16,7 @@ export function runClusterAlter(flags: ClusterAlterFlags): Promise<void> {
   if (Object.keys(changes).length === 0)
     throw new UsageError('nothing to change: pass --config or --delete-config')
   return withClient(flags, async (client) => {
-    const admin = client.admin()
-    // A broker accepts the deletion of a misspelled name, and the intended config would keep its value.
-    const foreign = (flags.deleteConfig ?? []).filter((name) => !isSettingName(name))
-    const stored = foreign.length === 0 ? [] : await admin.describeConfigs(resource, foreign)
-    const unknown = foreign.find((name) => !stored.some((entry) => entry.name === name))
-    if (unknown !== undefined)
-      throw new UsageError(
-        `--delete-config: ${flags.broker === undefined ? 'the cluster' : subject} has no config '${unknown}'`,
-      )
-    await admin.alterConfigs(resource, changes)
+    await alterConfigs(client.admin(), resource, changes, '--delete-config')
     return flags.json === true ? printJson({ configs: changes }) : print(`${subject} altered`)
   })
 }

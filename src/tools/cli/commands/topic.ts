@@ -13,7 +13,9 @@ import {
 } from '../../../../client/client.ts'
 import type { PartitionMetadata } from '../../../../client/internal.ts'
 import { describeGrowth, growthWarning } from '../../../operations/add-partitions.ts'
+import { alterConfigs } from '../../../operations/alter-configs.ts'
 import { restoreSourceConfig } from '../../../protocol/apis/restore-partitions.ts'
+import { type ConfigChangeFlags, configChangesOf } from '../config-changes.ts'
 import { type ConfirmFlags, confirm, confirmOnCluster } from '../confirm.ts'
 import { chooseCluster, describeChoice } from '../contexts/cluster-choice.ts'
 import { deleteEach } from '../delete-each.ts'
@@ -195,15 +197,12 @@ async function printDescription({ topic, topicId, configs, details }: Descriptio
   )
 }
 
-interface AlterFlags extends ClientFlags, ConfirmFlags {
+interface AlterFlags extends ClientFlags, ConfigChangeFlags, ConfirmFlags {
   readonly partitions?: number
-  readonly config?: Readonly<Record<string, string>>
-  readonly deleteConfig?: readonly string[]
 }
 
 export function runTopicAlter(name: string, flags: AlterFlags): Promise<void> {
-  const changes: Record<string, string | null> = { ...flags.config }
-  for (const config of flags.deleteConfig ?? []) changes[config] = null
+  const changes = configChangesOf(flags)
   const hasChanges = Object.keys(changes).length > 0
   if (flags.partitions === undefined && !hasChanges) {
     throw new UsageError('topic alter needs --partitions, --config or --delete-config')
@@ -212,8 +211,7 @@ export function runTopicAlter(name: string, flags: AlterFlags): Promise<void> {
     const admin = client.admin()
     if (flags.partitions !== undefined) await confirmGrowth(admin, name, flags.partitions, flags)
     // Change the configs first: the broker may reject them, and added partitions could not be removed again.
-    if (flags.deleteConfig !== undefined) await checkConfigNames(admin, name, flags.deleteConfig)
-    if (hasChanges) await admin.alterConfigs({ type: 'topic', name }, changes)
+    if (hasChanges) await alterConfigs(admin, { type: 'topic', name }, changes, '--delete-config')
     if (flags.partitions !== undefined) await admin.createPartitions(name, flags.partitions)
     if (flags.json === true)
       return printJson({ topic: name, partitions: flags.partitions ?? null, configs: changes })
@@ -230,16 +228,6 @@ async function confirmGrowth(admin: Admin, name: string, total: number, flags: A
   await confirm(`On ${cluster}: add partitions to ${name}? They cannot be removed.`, flags, {
     awaitsPipe: false,
   })
-}
-
-/**
- * Refuses names that are not topic configs. A broker accepts the deletion of a misspelt name, and the config that was
- * meant would keep its value.
- */
-async function checkConfigNames(admin: Admin, topic: string, names: readonly string[]): Promise<void> {
-  const known = await admin.describeConfigs({ type: 'topic', name: topic }, names)
-  const unknown = names.find((name) => !known.some((config) => config.name === name))
-  if (unknown !== undefined) throw new UsageError(`--delete-config: topics have no config '${unknown}'`)
 }
 
 export function runTopicDelete(names: readonly string[], flags: ClientFlags & ConfirmFlags): Promise<void> {

@@ -1,16 +1,16 @@
 /** `lograft user ...` */
 
-import { type Admin, KafkaError, type ScramUser } from '../../../../client/client.ts'
+import type { Admin, ScramUser } from '../../../../client/client.ts'
+import { describeUser, setPassword } from '../../../operations/users.ts'
+import type { ScramMechanism } from '../../../protocol/scram.ts'
 import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
 import { CommandError } from '../errors.ts'
 import { readNewPassword } from '../password-input.ts'
 import { print, printJson, printTable } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
-type Credential = ScramUser['credentials'][number]
-
 interface MechanismFlags extends ClientFlags {
-  readonly mechanism?: Credential['mechanism']
+  readonly mechanism?: ScramMechanism
 }
 
 interface PasswordFlags extends MechanismFlags {
@@ -21,13 +21,16 @@ interface PasswordFlags extends MechanismFlags {
 export function runUserCreate(user: string, flags: PasswordFlags): Promise<void> {
   return withClient(flags, async (client) => {
     const admin = client.admin()
-    if ((await credentialsOf(admin, user, flags)).length > 0)
+    const { mechanism, iterations } = flags
+    const found = await describeUser(admin, user, mechanism)
+    if (found.credentials.length > 0)
       throw new CommandError(`user ${user} exists: change its password with lograft user set-password`)
     const password = await readNewPassword(flags.passwordFile)
-    const mechanisms =
-      flags.mechanism === undefined ? (['SCRAM-SHA-256', 'SCRAM-SHA-512'] as const) : [flags.mechanism]
-    for (const mechanism of mechanisms)
-      await admin.setScramCredential({ user, mechanism, password, iterations: flags.iterations })
+    const mechanisms = await setPassword(admin, found, {
+      password,
+      mechanisms: mechanism && [mechanism],
+      iterations,
+    })
     await report(user, 'created', mechanisms, flags)
   })
 }
@@ -35,28 +38,17 @@ export function runUserCreate(user: string, flags: PasswordFlags): Promise<void>
 export function runUserSetPassword(user: string, flags: PasswordFlags): Promise<void> {
   return withClient(flags, async (client) => {
     const admin = client.admin()
-    const credentials = await existingCredentialsOf(admin, user, flags)
+    const found = await existingUser(admin, user, flags)
     const password = await readNewPassword(flags.passwordFile)
-    for (const { mechanism, iterations } of credentials)
-      await admin.setScramCredential({
-        user,
-        mechanism,
-        password,
-        iterations: flags.iterations ?? iterations,
-      })
-    await report(
-      user,
-      'changed',
-      credentials.map(({ mechanism }) => mechanism),
-      flags,
-    )
+    const mechanisms = await setPassword(admin, found, { password, iterations: flags.iterations })
+    await report(user, 'changed', mechanisms, flags)
   })
 }
 
 export function runUserDelete(user: string, flags: MechanismFlags & ConfirmFlags): Promise<void> {
   return withClient(flags, async (client, _, { sasl }) => {
     const admin = client.admin()
-    const mechanisms = (await existingCredentialsOf(admin, user, flags)).map(({ mechanism }) => mechanism)
+    const mechanisms = (await existingUser(admin, user, flags)).credentials.map(({ mechanism }) => mechanism)
     await confirmOnCluster(`delete the password of user ${user} for ${mechanisms.join(' and ')}?`, flags)
     // A user who deletes itself loses its connections with the credential in use, so that one goes last.
     const inOrder = mechanisms.toSorted(
@@ -85,26 +77,9 @@ export function runUserDescribe(names: readonly string[] | null, flags: ClientFl
   })
 }
 
-/** Returns the user's credentials: only that of the mechanism in `flags`, if one is given. */
-async function credentialsOf(admin: Admin, user: string, flags: MechanismFlags): Promise<Credential[]> {
-  try {
-    const found = await admin.describeUserScramCredentials([user])
-    return found
-      .flatMap(({ credentials }) => credentials)
-      .filter(({ mechanism }) => mechanism === (flags.mechanism ?? mechanism))
-  } catch (error) {
-    if (error instanceof KafkaError && error.code === 'RESOURCE_NOT_FOUND') return []
-    throw error
-  }
-}
-
-async function existingCredentialsOf(
-  admin: Admin,
-  user: string,
-  flags: MechanismFlags,
-): Promise<Credential[]> {
-  const credentials = await credentialsOf(admin, user, flags)
-  if (credentials.length > 0) return credentials
+async function existingUser(admin: Admin, user: string, flags: MechanismFlags): Promise<ScramUser> {
+  const found = await describeUser(admin, user, flags.mechanism)
+  if (found.credentials.length > 0) return found
   throw new CommandError(
     `user ${user} has no ${flags.mechanism ?? 'SCRAM'} credential: lograft user list shows all users`,
   )

@@ -42,6 +42,10 @@ t.test('topics: created, described, changed, listed in pages, deleted', async (t
   }
   t.match(await retention('2000'), { value: '2000', isDefault: false })
   t.match(await retention(null), { isDefault: true }, 'null restores the default')
+  t.match(await request('PATCH', '/api/topics/orders/configs', { 'retention.mss': null }), {
+    status: 400,
+    body: { detail: "topics have no config 'retention.mss'" },
+  })
 
   for (const name of ['a', 'b', 'c']) await request('POST', '/api/topics', { name })
   const names = (body: unknown) => (body as { items: { name: string }[] }).items.map(({ name }) => name)

@@ -37,6 +37,14 @@ t.test('a user is created, gets a new password for all its mechanisms, and is de
   t.strictSame(await kafka.describeUserScramCredentials(), [])
 })
 
+t.test('a user deletes all of its own credentials', async (t) => {
+  await admin('POST', '/api/users', { user: 'leaving', password: 'secret' })
+  await secured.allow('leaving', [onCluster('Alter')])
+  t.equal((await secured.with(basic('leaving', 'secret'))('DELETE', '/api/users/leaving')).status, 204)
+  t.strictSame(await kafka.describeUserScramCredentials(), [])
+  await secured.revoke('leaving')
+})
+
 const acl: Acl = {
   ...onTopic('All', '*'),
   principal: 'User:*',
@@ -58,7 +66,7 @@ t.test('deleting an ACL leaves all that differ in one field', async (t) => {
     { resourceType: 'Group' },
   ]
   const others = differences.map((difference) => ({ ...acl, ...difference }))
-  await admin('POST', '/api/acls', [acl, ...others])
+  await kafka.createAcls([acl, ...others])
   for (const omitted of Object.keys(acl))
     t.equal(
       await remove(Object.fromEntries(Object.entries(acl).filter(([name]) => name !== omitted))),
@@ -85,7 +93,12 @@ t.test('two ACLs that differ only in the spelling of their host are both kept', 
 })
 
 t.test('ACLs are created together or not at all, and listed in pages', async (t) => {
-  for (const invalid of [{ principal: 'alice' }, { host: 'name' }, { operation: 'Any' }])
+  for (const invalid of [
+    { principal: 'alice' },
+    { host: 'name' },
+    { operation: 'Any' },
+    { resourceName: 'secret.*' },
+  ])
     t.equal((await admin('POST', '/api/acls', [acl, { ...acl, ...invalid }])).status, 400)
   t.strictSame(await kafka.describeAcls(), [])
   const many = Array.from({ length: 1000 }, (_, n) => ({

@@ -66,6 +66,11 @@ t.test('a command that would not do what it seems to fails', async (t) => {
     code: 2,
     stderr: /prefixed/,
   })
+  t.match(await acl('add --allow-principal User:eve --operation Read --topic a --topic __snapshots.a'), {
+    code: 1,
+    stderr: /would have no effect/,
+  })
+  t.match(await acl('list --principal User:eve'), { stdout: 'no ACLs' })
   t.match(await acl('add --deny-principal User:eve --deny-host 10.0.0.0/8 --operation All --cluster'), {
     code: 2,
     stderr: /neither names nor ranges/,

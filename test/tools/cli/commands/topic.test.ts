@@ -84,6 +84,11 @@ t.test('topic', async (t) => {
     ...['--bootstrap', address],
   ])
   t.match(misspelt, { code: 2, stderr: "--delete-config: topics have no config 'segment.byte'" })
+  const contradictory = await lograft([
+    ...['topic', 'alter', topic, '--config', 'retention.ms=30d', '--delete-config', 'retention.ms'],
+    ...['--bootstrap', address],
+  ])
+  t.match(contradictory, { code: 2, stderr: "'retention.ms' is in both" })
   t.match(
     (await run('topic', 'describe', topic)).stdout,
     /segment\.bytes=1048576\n +PARTITION +LEADER +EPOCH +REPLICAS +IN SYNC +START +END\n/,
