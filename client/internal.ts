@@ -39,7 +39,6 @@ export { mapConcurrently } from './base/map-concurrently.ts'
 export type { Isolation } from './base/offsets.ts'
 export { groupByTopic, partitionName } from './base/partition.ts'
 export { patientFetch } from './base/patient-fetch.ts'
-export { toRecordContent } from './base/record.ts'
 export { type ClientSettings, settingsOf } from './base/settings.ts'
 export { TlsSettings } from './base/tls.ts'
 export { type ConnectOptions, nodeTransport, type Stream, transportKey } from './base/transport.ts'
@@ -71,7 +70,7 @@ export {
   deadLetterOf,
   replayPartition,
 } from './handlers/dead-letter-headers.ts'
-export { addMarks, epochEndOf, readMarks, type TopicMarks } from './handlers/dead-letter-marks.ts'
+export { addMarks, readMarks, type TopicMarks } from './handlers/dead-letter-marks.ts'
 export { Originals } from './handlers/dead-letter-originals.ts'
 export { fetchPartition, nothingFetched } from './partitions/fetch-partition.ts'
 export {
@@ -86,6 +85,7 @@ export {
 } from './partitions/leader-queue.ts'
 export {
   type Brokers,
+  epochEndAtLeader,
   type FetchedLog,
   type FetchQuery,
   fetchFromLeader,
@@ -93,6 +93,14 @@ export {
   type OffsetQuery,
   specialTimestamps,
 } from './partitions/leader-reads.ts'
+export {
+  type Appended,
+  type Import,
+  type ImportQuery,
+  importAtLeader,
+  produceAtLeader,
+  produceIfAtLeader,
+} from './partitions/leader-writes.ts'
 export { listOffsets } from './partitions/list-offsets.ts'
 export { partitionOfKey } from './producer/partitioner.ts'
 export { isSequenceGap } from './producer/produce-request.ts'

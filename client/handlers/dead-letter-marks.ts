@@ -1,12 +1,12 @@
 /** Reads and stores the marks of replayed dead letters. Reading needs Describe on the replay group, and storing Read. */
-import { OffsetForLeaderEpoch } from '../../src/protocol/apis/offset-for-leader-epoch.ts'
 import { type MarkedRange, ReplayMarks, replayGroupOf } from '../../src/protocol/replay-marks.ts'
 import type { Admin } from '../admin/admin.ts'
-import { expectNoError } from '../base/errors.ts'
 import type { CommittedOffset } from '../base/offsets.ts'
-import { partitionName, type TopicPartition } from '../base/partition.ts'
+import type { TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { commitOffsets, isOfMissingTopic, outsideGroup } from '../consumer/group-offsets.ts'
+import { routeOf } from '../partitions/leader-queue.ts'
+import { epochEndAtLeader } from '../partitions/leader-reads.ts'
 
 /** By partition. One without marks may be missing. */
 export type TopicMarks = ReadonlyMap<number, ReplayMarks>
@@ -32,22 +32,8 @@ export async function readMarks(admin: Admin, topic: string, partition?: number)
 
 /** Makes one attempt to find the end of the offset's leader epoch. That is -1 if the log has started over. */
 async function intactEndOf(cluster: Cluster, committed: CommittedOffset): Promise<number> {
-  return committed.leaderEpoch < 0 ? Infinity : (await epochEndOf(cluster, committed)).endOffset
-}
-
-/** Makes one attempt to find the partition's last leader epoch up to the given one, and its end; -1 for none. */
-export async function epochEndOf(
-  cluster: Cluster,
-  { topic, partition, leaderEpoch }: TopicPartition & { readonly leaderEpoch: number },
-): Promise<{ leaderEpoch: number; endOffset: number }> {
-  const { leader, leaderEpoch: currentLeaderEpoch } = await cluster.metadata.leader(topic, partition)
-  const response = await cluster.request(leader, OffsetForLeaderEpoch, (version) => ({
-    ...(version >= 3 && { replicaId: -1 }),
-    topics: [{ topic, partitions: [{ partition, currentLeaderEpoch, leaderEpoch }] }],
-  }))
-  const { errorCode = -1, leaderEpoch: found = -1, endOffset = -1 } = response.topics[0]?.partitions[0] ?? {}
-  expectNoError(errorCode, `partition ${partitionName({ topic, partition })}`)
-  return { leaderEpoch: found, endOffset }
+  if (committed.leaderEpoch < 0) return Infinity
+  return (await epochEndAtLeader(cluster, await routeOf(cluster, committed), committed.leaderEpoch)).endOffset
 }
 
 /**

@@ -1,15 +1,16 @@
-/** Fetch and ListOffsets at one leader, for code that keeps its own positions and needs no consumer. */
-import { groupBy } from '../../src/base/maps.ts'
+/** Reads records and offsets at one leader, for code that keeps its own positions and needs no consumer. */
 import { Fetch } from '../../src/protocol/apis/fetch.ts'
 import { ListOffsets } from '../../src/protocol/apis/list-offsets.ts'
+import { OffsetForLeaderEpoch } from '../../src/protocol/apis/offset-for-leader-epoch.ts'
 import { zeroUuid } from '../../src/protocol/notation.ts'
-import { expectNoError, type KafkaError, readError } from '../base/errors.ts'
+import { expectNoError, type KafkaError, readError, refused } from '../base/errors.ts'
 import type { Isolation, PartitionOffset } from '../base/offsets.ts'
 import { partitionName } from '../base/partition.ts'
 import type { Cluster, RequestOptions } from '../connection/cluster.ts'
 import type { AbortedTransaction } from '../consumer/aborted-transactions.ts'
 import { topicIdsSince } from '../consumer/fetch-request.ts'
-import type { Query } from './leader-queue.ts'
+import type { PartitionRoute, Query } from './leader-queue.ts'
+import { byTopic, rowFinder } from './topic-lists.ts'
 
 /** A cluster, or whatever else can send a request to a broker. */
 export type Brokers = Pick<Cluster, 'request'>
@@ -45,11 +46,6 @@ export interface FetchedLog extends LogBounds {
 const noBytes = Buffer.alloc(0)
 const levelOf = (isolation?: Isolation): number => (isolation === 'read_committed' ? 1 : 0)
 
-function byTopic<Q extends Query>(queries: readonly Q[]) {
-  const lists = [...groupBy(queries, ({ route }) => `${route.topic} ${route.topicId}`).values()]
-  return lists.map((own) => ({ ...(own[0] as Q).route, own }))
-}
-
 /**
  * Returns an outcome for each query; a string if the response leaves the partition out. A deleted topic gets
  * UNKNOWN_TOPIC_ID, except from Kafka before 3.1, which ignores the id.
@@ -61,16 +57,12 @@ export async function fetchFromLeader(
   queries: readonly FetchQuery[],
   { isolation, maxBytes, minBytes, maxWaitMs, ...options }: FetchOptions,
 ): Promise<(FetchedLog | KafkaError | 'throttled' | 'omitted')[]> {
-  const topics = byTopic(queries).map(({ topic, topicId, own }) => ({
-    topic,
-    topicId,
-    partitions: own.map(({ route, offset, bytesMax }) => ({
-      partition: route.partition,
-      // Without the epoch, a former leader would respond as a follower, which may lack committed records.
-      currentLeaderEpoch: route.leaderEpoch,
-      fetchOffset: offset,
-      partitionMaxBytes: bytesMax,
-    })),
+  const topics = byTopic(queries, ({ route, offset, bytesMax }) => ({
+    partition: route.partition,
+    // Without the epoch, a former leader would respond as a follower, which may lack committed records.
+    currentLeaderEpoch: route.leaderEpoch,
+    fetchOffset: offset,
+    partitionMaxBytes: bytesMax,
   }))
   const request = {
     maxWaitMs,
@@ -86,14 +78,9 @@ export async function fetchFromLeader(
     ...(lacksIds && { maxVersion: topicIdsSince - 1 }),
   })
   expectNoError(response.errorCode, `fetch from broker ${leader}`)
-  const rows = new Map(
-    response.responses.flatMap(({ topic, topicId, partitions }) =>
-      partitions.map((row) => [`${topic || topicId} ${row.partitionIndex}`, row] as const),
-    ),
-  )
+  const rowOf = rowFinder(response.responses)
   return queries.map(({ route }) => {
-    const row =
-      rows.get(`${route.topicId} ${route.partition}`) ?? rows.get(`${route.topic} ${route.partition}`)
+    const row = rowOf(route)
     if (row === undefined) return response.throttleTimeMs > 0 ? 'throttled' : 'omitted'
     if (row.errorCode !== 0) return readError(row.errorCode, `partition ${partitionName(route)}`)
     const { logStartOffset, lastStableOffset, highWatermark, records, abortedTransactions } = row
@@ -129,13 +116,10 @@ export async function listOffsetsAtLeader(
   queries: readonly OffsetQuery[],
   { isolation, checksEpoch = false, searchMs, ...options }: OffsetOptions = {},
 ): Promise<(PartitionOffset | KafkaError)[]> {
-  const topics = byTopic(queries).map(({ topic, own }) => ({
-    name: topic,
-    partitions: own.map(({ route, timestamp }) => ({
-      partitionIndex: route.partition,
-      currentLeaderEpoch: checksEpoch ? route.leaderEpoch : -1,
-      timestamp,
-    })),
+  const topics = byTopic(queries, ({ route, timestamp }) => ({
+    partitionIndex: route.partition,
+    currentLeaderEpoch: checksEpoch ? route.leaderEpoch : -1,
+    timestamp,
   }))
   const request = (version: number) => ({
     replicaId: -1,
@@ -143,16 +127,30 @@ export async function listOffsetsAtLeader(
     ...(version >= 2 && { isolationLevel: levelOf(isolation) }),
     ...(searchMs !== undefined && { timeoutMs: searchMs }),
   })
-  const response = await brokers.request(leader, ListOffsets, request, options)
-  const rows = new Map(
-    response.topics.flatMap(({ name, partitions }) =>
-      partitions.map((row) => [`${name} ${row.partitionIndex}`, row] as const),
-    ),
-  )
-  return queries.map(({ route: { topic, partition } }) => {
-    const row = rows.get(`${topic} ${partition}`)
-    if (row?.errorCode !== 0)
-      return readError(row?.errorCode ?? -1, `partition ${partitionName({ topic, partition })}`)
+  const rowOf = rowFinder((await brokers.request(leader, ListOffsets, request, options)).topics)
+  return queries.map(({ route }) => {
+    const row = rowOf(route)
+    if (row?.errorCode !== 0) return readError(row?.errorCode ?? -1, `partition ${partitionName(route)}`)
+    const { topic, partition } = route
     return { topic, partition, offset: row.offset, timestamp: row.timestamp, leaderEpoch: row.leaderEpoch }
   })
+}
+
+/**
+ * Makes one attempt to find the partition's last leader epoch up to `leaderEpoch`, and its end (KIP-320); -1 for none.
+ * @throws KafkaError
+ */
+export async function epochEndAtLeader(
+  brokers: Brokers,
+  route: PartitionRoute,
+  leaderEpoch: number,
+): Promise<{ leaderEpoch: number; endOffset: number }> {
+  const { topic, partition, leader, leaderEpoch: currentLeaderEpoch } = route
+  const response = await brokers.request(leader, OffsetForLeaderEpoch, (version) => ({
+    ...(version >= 3 && { replicaId: -1 }),
+    topics: [{ topic, partitions: [{ partition, currentLeaderEpoch, leaderEpoch }] }],
+  }))
+  const row = response.topics[0]?.partitions[0]
+  if (row?.errorCode !== 0) throw refused(row?.errorCode ?? -1, `partition ${partitionName(route)}`)
+  return row
 }

@@ -1,22 +1,23 @@
 /**
  * Produces finished batches. Unlike a Producer, it never joins the records of two calls in a batch, so they cannot
- * fail each other, and it reports the outcome of every batch. Each call in progress has a producer id of its own,
+ * fail each other, and it reports the outcome of every batch. Each `send` in progress has a producer id of its own,
  * which makes its retries idempotent.
  */
 import { ClientClosed, KafkaError } from '../../../client/client.ts'
 import {
+  type Appended,
   CancellationScope,
   type ClientSettings,
-  type Connection,
   isSequenceGap,
+  produceAtLeader,
+  produceIfAtLeader,
   refused,
 } from '../../../client/internal.ts'
 import { putInt64 } from '../../base/big-endian.ts'
 import { InitProducerId } from '../../protocol/apis/init-producer-id.ts'
-import { Produce } from '../../protocol/apis/produce.ts'
 import { recordCount, writeCrc } from '../../records/batch.ts'
 import type { Gateway, KnownTopic } from './gateway.ts'
-import { GatewayLeaders } from './leaders.ts'
+import { GatewayLeaders, type PartQuery } from './leaders.ts'
 
 export interface OutgoingBatch {
   readonly partition: number
@@ -25,7 +26,7 @@ export interface OutgoingBatch {
 }
 
 export type BatchOutcome =
-  | { readonly state: 'stored'; readonly baseOffset: number; readonly logAppendTimeMs: number }
+  | ({ readonly state: 'stored' } & Appended)
   | { readonly state: 'refused' | 'unknown'; readonly error: KafkaError }
   | { readonly state: 'unsent' }
 
@@ -41,19 +42,27 @@ interface Identity {
 
 /** How long a batch is retried: long enough for several elections. */
 const retryTimeoutMs = 20_000
-const commitTimeoutMs = 10_000
-/** The wait for a response. It exceeds the 30 s for which a partition with a single replica waits for its disk. */
-const responseTimeoutMs = 35_000
+/** The wait for a response exceeds the 30 s for which a partition with a single replica waits for its disk. */
+const timeouts = { commitMs: 10_000, responseMs: 35_000 }
+/** A conditional append has `commitMs` for finding a leader, and then again for the commit. */
+const conditionalTimeouts = { commitMs: 10_000, responseMs: 15_000 }
 /** Bounds the time for which one request blocks the leader's event loop. */
 const roundBytes = 1024 * 1024
 const inFlightMax = 64
 const idleIdentitiesMax = 256
 /** A producer id that has written to this many partitions is not reused, so sequences of deleted topics are freed. */
 const sequencesMax = 4096
-/** This version names the topic by its id, so that a retry never reaches a later topic with the same name. */
-const produceVersion = 13
 /** Records without a key stay on one partition for this many bytes (KIP-794). */
 const stickyBytes = 64 * 1024
+/** After these errors a conditional append is safe to retry: nothing was appended, and a leader is expected soon. */
+const whileLeaderMoves: ReadonlySet<string> = new Set([
+  'NOT_LEADER_OR_FOLLOWER',
+  'LEADER_NOT_AVAILABLE',
+  'BROKER_NOT_AVAILABLE',
+  'NETWORK_EXCEPTION',
+  'UNKNOWN_TOPIC_ID',
+  'UNKNOWN_TOPIC_OR_PARTITION',
+])
 
 export class BatchProducer {
   readonly leaders: GatewayLeaders
@@ -94,13 +103,8 @@ export class BatchProducer {
     const identity = this.#idle.pop() ?? (await this.#newIdentity())
     const attempts = batches.map((batch): Attempt => ({ ...batch, outcome: { state: 'unsent' } }))
     for (const round of roundsOf(attempts)) {
-      const { errors } = await this.leaders.send(topic, round, retryTimeoutMs, async (leader, queries) =>
-        this.#produce(
-          await this.leaders.connection(leader),
-          topic,
-          identity,
-          queries.map(({ part }) => part),
-        ),
+      const { errors } = await this.leaders.send(topic, round, retryTimeoutMs, (leader, queries) =>
+        this.#produce(leader, identity, queries),
       )
       for (const [attempt, error] of errors)
         attempt.outcome = { state: attempt.outcome.state === 'unknown' ? 'unknown' : 'refused', error }
@@ -112,6 +116,32 @@ export class BatchProducer {
     return attempts.map(({ outcome }) => outcome)
   }
 
+  /**
+   * Appends the batch only if its partition ends at `expectedEnd`, and resolves when it is committed.
+   * @throws KafkaError OFFSET_OUT_OF_RANGE when the partition ends elsewhere; REQUEST_TIMED_OUT when the outcome is
+   *   unknown; all other errors of Produce
+   */
+  async sendIf(topic: KnownTopic, batch: OutgoingBatch, expectedEnd: number): Promise<Appended> {
+    const append = async (leader: number, queries: readonly PartQuery<OutgoingBatch>[]) => {
+      // A connection of its own keeps the shorter timeout from failing the requests of `send`.
+      const connection = await this.leaders.connection(leader, 'updates')
+      const { route } = queries[0] as PartQuery<OutgoingBatch>
+      return [
+        await produceIfAtLeader(connection, { route, batch: batch.bytes, expectedEnd }, conditionalTimeouts),
+      ]
+    }
+    const mayRetry = ({ code }: KafkaError): boolean => whileLeaderMoves.has(code)
+    const { results, errors } = await this.leaders.send(
+      topic,
+      [batch],
+      conditionalTimeouts.commitMs,
+      append,
+      mayRetry,
+    )
+    for (const error of errors.values()) throw error
+    return results.get(batch) as Appended
+  }
+
   close(): void {
     this.#scope.cancel(new ClientClosed('client'))
   }
@@ -119,10 +149,10 @@ export class BatchProducer {
   async #newIdentity(): Promise<Identity> {
     const { clock } = this.#settings.transport
     const deadlineMs = clock.monotonic() + retryTimeoutMs
-    const request = { transactionalId: null, transactionTimeoutMs: commitTimeoutMs }
+    const request = { transactionalId: null, transactionTimeoutMs: timeouts.commitMs }
     for (;;) {
       const connection = await this.leaders.connection(this.#gateway.nodeId)
-      const { errorCode, producerId } = await connection.request(InitProducerId, request, responseTimeoutMs)
+      const { errorCode, producerId } = await connection.request(InitProducerId, request, timeouts.responseMs)
       if (errorCode === 0) return { producerId, sequences: new Map() }
       const error = refused(errorCode, 'a producer id')
       if (!error.retriable) throw error
@@ -133,40 +163,31 @@ export class BatchProducer {
   }
 
   async #produce(
-    connection: Connection,
-    topic: KnownTopic,
+    leader: number,
     { producerId, sequences }: Identity,
-    attempts: readonly Attempt[],
+    queries: readonly PartQuery<Attempt>[],
   ): Promise<(true | KafkaError)[]> {
-    const stamped = attempts.map((attempt) => {
-      const key = `${topic.id} ${attempt.partition}`
+    const connection = await this.leaders.connection(leader)
+    const stamped = queries.map(({ route, part: attempt }) => {
+      const key = `${route.topicId} ${route.partition}`
       const sequence = sequences.get(key) ?? { epoch: 0, next: 0 }
       sequences.set(key, sequence)
       setProducer(attempt.bytes, producerId, sequence.epoch, sequence.next)
-      return { attempt, sequence }
+      return { route, batch: attempt.bytes, attempt, sequence }
     })
-    const partitionData = attempts.map(({ partition, bytes }) => ({ index: partition, records: [bytes] }))
-    const topicData = [{ name: topic.name, topicId: topic.id, partitionData }]
-    const { responses } = await connection
-      .send(Produce, { acks: -1, timeoutMs: commitTimeoutMs, topicData }, produceVersion, responseTimeoutMs)
-      .catch((error: KafkaError) => {
-        if (error.mayHaveSucceeded)
-          for (const attempt of attempts) attempt.outcome = { state: 'unknown', error }
-        throw error
-      })
-    const rows = new Map(responses[0]?.partitionResponses.map((row) => [row.index, row]))
-    return stamped.map(({ attempt, sequence }) => {
-      const row = rows.get(attempt.partition)
-      if (row?.errorCode === 0) {
-        attempt.outcome = {
-          state: 'stored',
-          baseOffset: row.baseOffset,
-          logAppendTimeMs: row.logAppendTimeMs,
-        }
+    const outcomes = await produceAtLeader(connection, stamped, timeouts).catch((error: KafkaError) => {
+      if (error.mayHaveSucceeded)
+        for (const { attempt } of stamped) attempt.outcome = { state: 'unknown', error }
+      throw error
+    })
+    return stamped.map(({ attempt, sequence }, at) => {
+      const outcome = outcomes[at] as Appended | KafkaError
+      if (!(outcome instanceof KafkaError)) {
+        attempt.outcome = { state: 'stored', ...outcome }
         sequence.next = (sequence.next + recordCount(attempt.bytes, 0)) % 2 ** 31
         return true
       }
-      const error = refused(row?.errorCode ?? -1, `${topic.name}-${attempt.partition}`, row?.errorMessage)
+      const error = outcome
       if (error.mayHaveSucceeded) attempt.outcome = { state: 'unknown', error }
       // The partition has forgotten this producer. A new epoch begins at sequence 0 (KIP-360).
       const restarts = isSequenceGap(error) && attempt.outcome.state !== 'unknown'

@@ -13,7 +13,6 @@ import type { BrokerEvent, EventName } from '../../base/event.ts'
 import type { RequestOrigin } from '../../base/request-origin.ts'
 import type { Connection } from '../../io/world.ts'
 import { BatchProducer } from './batch-producer.ts'
-import { ConditionalProducer } from './conditional-producer.ts'
 import { type Gateway, localAddress } from './gateway.ts'
 import { GatewayLeaders } from './leaders.ts'
 import { TopicReader } from './topic-reader.ts'
@@ -27,7 +26,6 @@ export interface GatewayClientOptions {
 }
 
 export class GatewayClient extends Client {
-  readonly conditional: ConditionalProducer
   readonly batches: BatchProducer
   readonly #gateway: Gateway
   readonly #settings: ClientSettings
@@ -57,7 +55,6 @@ export class GatewayClient extends Client {
     super(options)
     this.#gateway = gateway
     this.#settings = settingsOf(options)
-    this.conditional = new ConditionalProducer(gateway, this.#settings)
     this.batches = new BatchProducer(gateway, this.#settings)
     this.#throttle = throttle
   }
@@ -74,7 +71,6 @@ export class GatewayClient extends Client {
   }
 
   override close(options: { timeoutMs?: number } = {}): Promise<void> {
-    this.conditional.close()
     this.batches.close()
     return super.close(options)
   }

@@ -25,6 +25,10 @@ export interface OfPartition {
   readonly partition: number
 }
 
+export interface PartQuery<Part> extends Query {
+  readonly part: Part
+}
+
 export interface Outcomes<Part, Result> {
   readonly results: Map<Part, Result>
   /** The last error of each part that has not succeeded. */
@@ -55,9 +59,9 @@ export class GatewayLeaders {
   }
 
   /** @throws KafkaError UNKNOWN_TOPIC_OR_PARTITION; with `mayCreate`, also the errors of a creation */
-  async findTopic(name: string, mayCreate: boolean): Promise<KnownTopic> {
+  async findTopic(name: string, mayCreate: boolean, waitMs = propagationMs): Promise<KnownTopic> {
     const { clock } = this.#settings.transport
-    const deadlineMs = clock.monotonic() + (this.#gateway.brokerCount > 1 ? propagationMs : 0)
+    const deadlineMs = clock.monotonic() + (this.#gateway.brokerCount > 1 ? waitMs : 0)
     for (;;) {
       if (!this.#gateway.hasTopic(name)) await this.#requestMetadata(name, mayCreate)
       const topic = this.#gateway.topics.find(name)
@@ -81,12 +85,12 @@ export class GatewayLeaders {
   }
 
   /** Returns the connection to a broker. @throws KafkaError, also for -1, which means no leader */
-  async connection(nodeId: number): Promise<Connection> {
+  async connection(nodeId: number, purpose: 'main' | 'updates' = 'main'): Promise<Connection> {
     const address = nodeId === this.#gateway.nodeId ? localAddress : this.#gateway.addressOf(nodeId)
     if (address === undefined)
       throw new KafkaError('LEADER_NOT_AVAILABLE', 'the partition has no leader', { retriable: true })
     this.#pool.add({ nodeId, host: address.host, port: address.port })
-    return await this.#pool.connection(nodeId, 'main')
+    return await this.#pool.connection(nodeId, purpose)
   }
 
   readonly request: Brokers['request'] = async (nodeId, api, request, options = {}) => {
@@ -95,14 +99,15 @@ export class GatewayLeaders {
   }
 
   /**
-   * Sends the parts to their leaders, and repeats those with a retriable error until `timeoutMs` has passed.
+   * Sends the parts to their leaders, and repeats those whose error `mayRetry` accepts until `timeoutMs` has passed.
    * @throws KafkaError when the topic is deleted or the scope is cancelled
    */
   async send<Part extends OfPartition, Result>(
     topic: KnownTopic,
     parts: readonly Part[],
     timeoutMs: number,
-    send: SendQueries<Query & { readonly part: Part }, Result>,
+    send: SendQueries<PartQuery<Part>, Result>,
+    mayRetry = ({ retriable }: KafkaError): boolean => retriable,
   ): Promise<Outcomes<Part, Result>> {
     const { clock } = this.#settings.transport
     const deadlineMs = clock.monotonic() + timeoutMs
@@ -116,7 +121,7 @@ export class GatewayLeaders {
         else results.set(part, outcome)
       }
       if (errors.size > 0) this.current(topic)
-      left = left.filter((part) => isTransient(errors.get(part)))
+      left = left.filter((part) => errors.has(part) && mayRetry(errors.get(part) as KafkaError))
       if (left.length === 0 || clock.monotonic() >= deadlineMs) return { results, errors }
       await this.#scope.sleep(retryMs)
     }
@@ -134,8 +139,3 @@ export class GatewayLeaders {
     if (code !== 0 && errorName(code) !== 'UNKNOWN_TOPIC_OR_PARTITION') throw refused(code, `topic '${name}'`)
   }
 }
-
-/** Whether a retry may succeed. That includes an unknown topic, as a leader may learn of it after this broker. */
-export const isTransient = (error: KafkaError | undefined): boolean =>
-  error !== undefined &&
-  (error.retriable || error.code === 'UNKNOWN_TOPIC_ID' || error.code === 'UNKNOWN_TOPIC_OR_PARTITION')

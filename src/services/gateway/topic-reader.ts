@@ -9,11 +9,10 @@ import {
   fetchFromLeader,
   type Isolation,
   listOffsetsAtLeader,
-  type Query,
   specialTimestamps,
 } from '../../../client/internal.ts'
 import type { KnownTopic } from './gateway.ts'
-import { type GatewayLeaders, isTransient, type OfPartition } from './leaders.ts'
+import type { GatewayLeaders, OfPartition, PartQuery } from './leaders.ts'
 
 export interface FetchPart extends OfPartition {
   readonly offset: number
@@ -113,7 +112,7 @@ export class TopicReader {
   /** Throws if any partition has failed, because without it the records of the others could not be merged in order. */
   throwIfAny(errors: ReadonlyMap<OfPartition, KafkaError>): void {
     if (errors.size === 0) return
-    for (const error of errors.values()) if (!isTransient(error)) throw error
+    for (const error of errors.values()) if (!error.retriable) throw error
     const partitions = [...errors.keys()].map(({ partition }) => partition).sort((a, b) => a - b)
     const rest = partitions.length - namedPartitionsMax
     const list = partitions.slice(0, namedPartitionsMax).join(', ') + (rest > 0 ? ` and ${rest} more` : '')
@@ -126,7 +125,7 @@ export class TopicReader {
     )
   }
 
-  async #fetch(leader: number, queries: readonly (Query & { readonly part: FetchPart })[], minBytes: number) {
+  async #fetch(leader: number, queries: readonly PartQuery<FetchPart>[], minBytes: number) {
     // With the new leader's epoch, a former leader would respond as a follower.
     if (queries.some(({ route }) => route.leader !== leader))
       throw new KafkaError('NOT_LEADER_OR_FOLLOWER', `broker ${leader} has lost a partition`, {

@@ -4,6 +4,7 @@ import { CancellationScope } from '../../../client/internal.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import { brokerPrincipal } from '../../base/request-origin.ts'
 import { schemasTopicName as topic } from '../../protocol/schemas-topic.ts'
+import { BatchBuilder } from '../../records/records.ts'
 import type { Gateway } from '../gateway/gateway.ts'
 import { GatewayClient } from '../gateway/gateway-client.ts'
 import type { RawRecord } from './host.ts'
@@ -78,9 +79,14 @@ export class SchemasLog {
 
   /** Returns false when the topic ends elsewhere by now. @throws KafkaError */
   async append(expectedEnd: number, encoded: readonly Pick<RawRecord, 'key' | 'value'>[]): Promise<boolean> {
-    const records = encoded.map((record) => ({ topic, ...record }))
+    const { batches } = this.#client
+    const builder = new BatchBuilder({ codec: 'none' })
+    const timestamp = this.#gateway.runtime.clock.now()
+    for (const { key, value } of encoded) builder.append({ key, value, timestamp })
+    // The topic may have just been created, so that this broker does not know it yet.
+    const known = await batches.leaders.findTopic(topic, false, createTimeoutMs)
     try {
-      await this.#client.conditional.append({ topic, partition, expectedEnd, records, awaitsTopic: true })
+      await batches.sendIf(known, { partition, bytes: builder.build() }, expectedEnd)
       return true
     } catch (error) {
       if (error instanceof KafkaError && error.code === 'OFFSET_OUT_OF_RANGE') return false

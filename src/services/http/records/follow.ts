@@ -4,7 +4,7 @@ import type { LateStart } from '../../../../client/internal.ts'
 import { groupBy } from '../../../base/maps.ts'
 import { nextOffset } from '../../../records/batch.ts'
 import { batchPositions } from '../../../records/scan.ts'
-import { isTransient, type OfPartition } from '../../gateway/leaders.ts'
+import type { OfPartition } from '../../gateway/leaders.ts'
 import type { FetchPart, FetchResults, TopicReader } from '../../gateway/topic-reader.ts'
 import type { PageSource } from './page.ts'
 import type { Gap, Positions } from './positions.ts'
@@ -64,7 +64,7 @@ export async function* follow(source: PageSource, positions: Positions): AsyncGe
       const sinceMs = failingSinceMs.get(part.partition) ?? clock.monotonic()
       polling.delete(part.partition)
       if (error === undefined) failingSinceMs.delete(part.partition)
-      else if (isTransient(error) && clock.monotonic() - sinceMs < leaderWaitMs)
+      else if (error.retriable && clock.monotonic() - sinceMs < leaderWaitMs)
         failingSinceMs.set(part.partition, sinceMs)
       else fatal.set(part, error)
     }

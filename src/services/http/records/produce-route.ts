@@ -3,7 +3,6 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { KafkaError } from '../../../../client/client.ts'
 import { onTopicOrCluster } from '../../../protocol/acl.ts'
-import type { BatchOutcome } from '../../gateway/batch-producer.ts'
 import type { KnownTopic, TopicDirectory } from '../../gateway/gateway.ts'
 import { unknownTopic } from '../../gateway/leaders.ts'
 import { callerOf, type HttpCaller } from '../access/caller.ts'
@@ -77,7 +76,7 @@ export async function produceRoute(
     serve(scope, recordApi['POST /api/topics/:topic/records'], needsTopic('Write'), async (request) => {
       const { params, query, headers } = request
       const caller = callerOf(request)
-      const { batches, conditional } = caller.client
+      const { batches } = caller.client
       const expectedEnd = expectedEndOf(headers['if-match'])
       const schemas = new CallerSchemas(context.schemas, caller, params.topic)
       const source = {
@@ -107,10 +106,8 @@ export async function produceRoute(
       const [only] = outgoing
       if (expectedEnd === undefined || only === undefined)
         return resultsOf(encoded, await batches.send(topic, outgoing))
-      const wanted = { topic: topic.name, partition: only.partition, expectedEnd }
-      const logAppendTimeMs = await conditional.appendBatch(wanted, only.bytes).catch(refuseConflict)
-      const outcome: BatchOutcome = { state: 'stored', baseOffset: expectedEnd, logAppendTimeMs }
-      return resultsOf(encoded, [outcome])
+      const appended = await batches.sendIf(topic, only, expectedEnd).catch(refuseConflict)
+      return resultsOf(encoded, [{ state: 'stored', ...appended }])
     })
   })
 }

@@ -1,6 +1,6 @@
 /** `lograft log recover`: appends the records of a kept copy that its partition lacks. */
 import { Client, KafkaError, type Producer } from '../../../../client/client.ts'
-import { Cluster, epochEndOf, settingsOf } from '../../../../client/internal.ts'
+import { Cluster, epochEndAtLeader, routeOf, settingsOf } from '../../../../client/internal.ts'
 import { clusterLogName } from '../../../broker/partitions/internal-topics.ts'
 import { parseDirectory } from '../../../broker/partitions/partition-table.ts'
 import type { KeptCopy } from '../../../broker/storage/kept-copies.ts'
@@ -82,8 +82,9 @@ async function recover(client: Client, cluster: Cluster, copy: KeptCopy, flags: 
   const isBeyond = async ({ leaderEpoch, lastOffset }: BatchSummary): Promise<boolean> => {
     if (origin === null) return lastOffset >= (flags.fromOffset ?? 0)
     if (!sharedEnds.has(leaderEpoch)) {
-      const place = { ...origin, leaderEpoch }
-      const end = await cluster.retry(`the epochs of ${origin.topic}`, () => epochEndOf(cluster, place))
+      const end = await cluster.retry(`the epochs of ${origin.topic}`, async () =>
+        epochEndAtLeader(cluster, await routeOf(cluster, origin), leaderEpoch),
+      )
       sharedEnds.set(leaderEpoch, end.leaderEpoch === leaderEpoch ? end.endOffset : 0)
     }
     return lastOffset >= (sharedEnds.get(leaderEpoch) ?? 0)

@@ -2,30 +2,14 @@
 import { KafkaError } from '../../../../client/client.ts'
 import {
   type Cluster,
+  type Import,
+  type ImportQuery,
+  importAtLeader,
   LeaderQueue,
   type PartitionRoute,
-  type Query,
-  type QueryOutcome,
-  refused,
 } from '../../../../client/internal.ts'
 import { sizeOf } from '../../../base/bytes.ts'
-import { groupBy } from '../../../base/maps.ts'
-import { ImportRecords } from '../../../protocol/apis/import-records.ts'
 import { lograftLevelMin } from '../../../protocol/apis/update-features.ts'
-import type { HiddenRange } from '../../../records/gaps.ts'
-
-/** The data for one partition in an ImportRecords request. protocol/apis/import-records.ts describes the fields. */
-export interface Import {
-  readonly expectedEnd: number
-  readonly endOffset: number
-  readonly logStartOffset: number
-  readonly records: readonly Buffer[]
-  readonly hidden?: readonly HiddenRange[]
-}
-
-interface ImportQuery extends Query {
-  readonly part: Import
-}
 
 /** Up to three requests per broker are in flight: one being sent, one being validated, and one being committed. */
 const inFlightMax = 3
@@ -59,32 +43,15 @@ export class Importer {
    * @throws KafkaError
    */
   async import(route: PartitionRoute, part: Import): Promise<void> {
-    await this.#queue.request({ route, part, bytes: sizeOf(part.records) })
+    const records = joinAdjacent(part.records)
+    await this.#queue.request({ route, part: { ...part, records }, bytes: sizeOf(records) })
   }
 
-  async #send(leader: number, queries: readonly ImportQuery[]): Promise<QueryOutcome<true>[]> {
-    const topics = [...groupBy(queries, ({ route }) => route.topicId)].map(([topicId, own]) => ({
-      topicId,
-      partitions: own.map(({ route, part }) => ({
-        ...part,
-        index: route.partition,
-        records: joinAdjacent(part.records),
-      })),
-    }))
-    // The timeout is short, because a partition that cannot commit delays the other partitions in the same request.
-    const timeoutMs = Math.ceil(this.#cluster.settings.requestTimeoutMs / 6)
-    const purpose = `fetch-${this.#connectionId}` as const
-    const response = await this.#cluster.request(leader, ImportRecords, { timeoutMs, topics }, { purpose })
-    if (response.errorCode !== 0) throw refused(response.errorCode, 'import', response.errorMessage)
-    const rows = new Map(
-      response.topics.flatMap(({ topicId, partitions }) =>
-        partitions.map((row) => [`${topicId} ${row.index}`, row] as const),
-      ),
-    )
-    return queries.map(({ route, part }) => {
-      const row = rows.get(`${route.topicId} ${route.partition}`)
-      const what = `import at ${part.expectedEnd}`
-      return row?.errorCode === 0 || refused(row?.errorCode ?? -1, what, row?.errorMessage)
+  #send(leader: number, queries: readonly ImportQuery[]): Promise<(true | KafkaError)[]> {
+    return importAtLeader(this.#cluster, leader, queries, {
+      // The timeout is short, because a partition that cannot commit delays the other partitions in the same request.
+      commitMs: Math.ceil(this.#cluster.settings.requestTimeoutMs / 6),
+      purpose: `fetch-${this.#connectionId}`,
     })
   }
 }

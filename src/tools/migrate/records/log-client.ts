@@ -6,6 +6,7 @@
 import { BrokerRefused, type PartitionOffset, type TopicPartition } from '../../../../client/client.ts'
 import {
   type Cluster,
+  epochEndAtLeader,
   type Isolation,
   LeaderQueue,
   listOffsetsAtLeader,
@@ -105,15 +106,10 @@ export class LogClient {
   }
 
   /** The offset at which a leader epoch has ended (KIP-320); Infinity if the broker does not know. */
-  async epochEnd({ topic, partition, leader, leaderEpoch }: PartitionRoute, epoch: number): Promise<number> {
-    if (epoch < 0 || !(await this.cluster.supports(leader, OffsetForLeaderEpoch))) return Infinity
-    const response = await this.cluster.request(leader, OffsetForLeaderEpoch, {
-      replicaId: -1,
-      topics: [{ topic, partitions: [{ partition, currentLeaderEpoch: leaderEpoch, leaderEpoch: epoch }] }],
-    })
-    const row = response.topics[0]?.partitions[0]
-    if (row?.errorCode !== 0) throw refused(row?.errorCode ?? -1, `the end of epoch ${epoch}`)
-    return row.endOffset < 0 ? Infinity : row.endOffset
+  async epochEnd(route: PartitionRoute, epoch: number): Promise<number> {
+    if (epoch < 0 || !(await this.cluster.supports(route.leader, OffsetForLeaderEpoch))) return Infinity
+    const { endOffset } = await epochEndAtLeader(this.cluster, route, epoch)
+    return endOffset < 0 ? Infinity : endOffset
   }
 
   cleanup(topic: string): Promise<Cleanup> {
