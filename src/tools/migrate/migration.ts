@@ -130,8 +130,8 @@ export class Migration {
       target: target.cluster,
       follow,
       signal,
-      onBatches: (topicId, topic, batches) => {
-        if (this.#checksSchemas) this.#schemaUse.inspect(topicId, topic, batches)
+      onBatches: (route, batches) => {
+        if (this.#checksSchemas) this.#schemaUse.inspect(route, batches)
       },
       deletableEnd: (partition) => {
         if (this.#targetState.phase !== 'copying') return null

@@ -15,6 +15,7 @@ import {
 } from '../../../client/internal.ts'
 import { Refused } from '../../base/errors.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
+import { baseOffset } from '../../records/batch.ts'
 import type { RecordView } from '../../records/record.ts'
 import { readRecords } from '../../records/records.ts'
 import { forEachResource, problemWith, type Remark } from './findings.ts'
@@ -47,7 +48,7 @@ const lacksSchemas =
 export function namesSchemas(records: readonly Sampled[], hasRegistry: boolean): boolean {
   return parts.some((part) => {
     const framings = framingsOf(records, part)
-    return hasRegistry ? framings.some((one) => isInHeader(one) || idOf(one) > 0) : evidenceOf(framings) > 0
+    return hasRegistry ? framings.some(hasId) : evidenceOf(framings) > 0
   })
 }
 
@@ -55,9 +56,15 @@ type Framings = readonly ReturnType<typeof framingOf>[]
 
 const isInHeader = (one: Framings[number]): boolean => one !== null && one.addedBytes > 0
 const idOf = (one: Framings[number]): number => Number(one?.schema ?? 0)
+const hasId = (one: Framings[number]): boolean => isInHeader(one) || idOf(one) > 0
 
 function framingsOf(records: readonly Sampled[], part: (typeof parts)[number]): Framings {
-  return records.flatMap(({ [part]: bytes, headers }) => (bytes ? [framingOf(part, bytes, headers)] : []))
+  const framings: Framings[number][] = []
+  for (const { key, value, headers } of records) {
+    const bytes = part === 'key' ? key : value
+    if (bytes !== null) framings.push(framingOf(part, bytes, headers))
+  }
+  return framings
 }
 
 /**
@@ -77,6 +84,8 @@ interface CopiedTopic {
   /** The sums of `evidenceOf` over the batches. */
   key: number
   value: number
+  /** The offset from which each partition has been inspected. */
+  readonly starts: Map<number, number>
 }
 
 const weightOf = (copied: CopiedTopic | undefined): number => Math.max(copied?.key ?? 0, copied?.value ?? 0)
@@ -104,15 +113,19 @@ export class SchemaUse {
   }
 
   /** Takes the batches that are copied. Each is judged on its own, because it comes from one producer. */
-  inspect(topicId: string, topic: string, batches: readonly Buffer[]): void {
+  inspect({ topic, topicId, partition }: Place, batches: readonly Buffer[]): void {
     const key = `${topic} ${topicId}`
-    const copied = this.#copied.get(key) ?? { hasIds: false, key: 0, value: 0 }
+    const copied = this.#copied.get(key) ?? { hasIds: false, key: 0, value: 0, starts: new Map() }
     this.#copied.set(key, copied)
     for (const batch of batches) {
       if (weightOf(copied) >= conclusiveWeight) return
       const records = recordsOf(batch)
-      copied.hasIds ||= namesSchemas(records, true)
-      for (const part of parts) copied[part] += evidenceOf(framingsOf(records, part))
+      if (!copied.starts.has(partition)) copied.starts.set(partition, baseOffset(batch, 0))
+      for (const part of parts) {
+        const framings = framingsOf(records, part)
+        copied.hasIds ||= framings.some(hasId)
+        copied[part] += evidenceOf(framings)
+      }
     }
   }
 
@@ -139,8 +152,13 @@ export class SchemaUse {
     return await forEachResource(topics, async ({ state, places, ...topic }) => {
       state.isFound ||= hasRegistry && hasIds(topic)
       for (const place of places) {
-        const [start = 0, end = 0] = [starts, ends].map((offsets) => offsets.get(partitionName(place)))
-        if (state.isFound || start >= end) continue
+        const [start = 0, logEnd = 0] = [starts, ends].map((offsets) => offsets.get(partitionName(place)))
+        if (state.isFound || start >= logEnd) continue
+        // Records that were copied without any sign of a schema need not be read again.
+        const copiedFrom = hasIds(topic)
+          ? undefined
+          : this.#copied.get(topic.key)?.starts.get(place.partition)
+        const end = Math.min(logEnd, copiedFrom ?? Infinity)
         state.isFound = registered?.has(topic.name)
           ? await this.#scan(place, start, end, (records) => namesSchemas(records, true))
           : await this.#sample(place, start, end, hasRegistry)

@@ -1,5 +1,7 @@
 // @slow
 import t from 'tap'
+import { Connection } from '../../../client/connection/connection.ts'
+import { Fetch } from '../../../src/protocol/apis/fetch.ts'
 import { namesSchemas } from '../../../src/tools/migrate/schema-use.ts'
 import { until } from '../../support/until.ts'
 import { follow, migrate } from './fixture.ts'
@@ -34,6 +36,21 @@ t.test('every run reports records without their schemas, unless it is told to le
   t.match(await migrate(sides), problem)
   t.match(await migrate(sides), problem, 'also one that copies nothing')
   t.notMatch(await migrate(sides, { omitsSchemas: true }), 'problem')
+})
+
+t.test('a run samples only the records that it has not copied', async (t) => {
+  const sides = await startSides(t)
+  const requests = t.capture(Connection.prototype, 'request', Connection.prototype.request)
+  const countSamples = async (): Promise<number> => {
+    t.notMatch(await migrate(sides), 'problem')
+    const fetches = requests().flatMap(({ args: [api, request] }): unknown[] =>
+      api === Fetch ? [request] : [],
+    )
+    return fetches.filter((request) => (request as { maxBytes: number }).maxBytes === 64 * 1024).length
+  }
+  await sides.source.send(['a=1'])
+  t.equal(await countSamples(), 0)
+  t.equal(await countSamples(), 1)
 })
 
 t.test('a single record with a schema is found anywhere in a topic that has a subject', async (t) => {

@@ -1,5 +1,6 @@
 /** The state that the copies and comparisons of all partitions share, and their retry logic. */
 import { KafkaError, type TopicPartition } from '../../../../client/client.ts'
+import type { PartitionRoute } from '../../../../client/internal.ts'
 import { Refused } from '../../../base/errors.ts'
 import type { Semaphore } from '../../../io/waiting.ts'
 import type { LogPair } from './compare-records.ts'
@@ -17,7 +18,7 @@ export interface CopyContext {
   /** The offset below which the source's deletions may be copied; null if the target's log start must not move at all. */
   readonly deletableEnd: (partition: TopicPartition) => number | null
   /** Receives the batches that are about to be copied. Their buffers are reused afterwards. */
-  readonly onBatches: (sourceTopicId: string, topic: string, batches: readonly Buffer[]) => void
+  readonly onBatches: (source: PartitionRoute, batches: readonly Buffer[]) => void
   /** These semaphores limit the concurrent calls of `verifyCopy` and `compareContents`, to bound their memory. */
   readonly verifications: Semaphore
   readonly comparisons: Semaphore

@@ -218,7 +218,7 @@ export class PartitionMirror {
     )
     while (gapEnd - progress.targetEnd > importedOffsetsMax / 2)
       await this.#append(logs, [], progress.targetEnd + importedOffsetsMax / 2)
-    this.#context.onBatches(logs.source.topicId, progress.topic, batches)
+    this.#context.onBatches(logs.source, batches)
     const topicHash = topicHashOf(logs.source.topicId)
     for (const bytes of batches) stampOrigin(bytes, topicHash)
     for (const part of splitImport(hidden, endOffset)) {
