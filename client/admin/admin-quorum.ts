@@ -4,7 +4,7 @@
 import { DescribeQuorum } from '../../src/protocol/apis/describe-quorum.ts'
 import { UnregisterBroker } from '../../src/protocol/apis/unregister-broker.ts'
 import { asKafkaError, expectNoError, missingFromResponse } from '../base/errors.ts'
-import { partitionName, type TopicPartition } from '../base/partition.ts'
+import type { TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { retryFailedPartitions } from './item-results.ts'
 
@@ -64,10 +64,7 @@ export async function describeQuorums(
       return response.topics.map((topic) => topic.partitions[0])
     },
   )
-  return partitions.flatMap((item) => {
-    const row = rows.get(partitionName(item))
-    return row === undefined ? [] : { ...item, ...toQuorum(row) }
-  })
+  return rows.map(([item, row]) => ({ ...item, ...toQuorum(row) }))
 }
 
 type Row = ReturnType<typeof DescribeQuorum.decodeResponse>['topics'][number]['partitions'][number]

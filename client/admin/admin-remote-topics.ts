@@ -3,7 +3,7 @@ import { ListRemoteTopics } from '../../src/protocol/apis/list-remote-topics.ts'
 import { RestorePartitions, restoreSourceConfig } from '../../src/protocol/apis/restore-partitions.ts'
 import { BrokerRefused, expectNoError, InvalidArgument, KafkaError } from '../base/errors.ts'
 import { checkOptions } from '../base/options.ts'
-import { checkTopic, partitionName } from '../base/partition.ts'
+import { checkTopic } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { alterConfigs, describeConfigs, plainConfigs, type WithConfigValues } from './admin-configs.ts'
 import { describeRetention, type PartitionRetention } from './admin-retention.ts'
@@ -328,8 +328,6 @@ async function restorePartitions(
     expectNoError(response.errorCode, what, response.errorMessage)
     return response.partitions
   })
-  return round.map((listed) => {
-    const row = rows.get(partitionName({ topic, partition: listed.partition }))
-    return row === undefined ? listed : { ...listed, ...extentOf(row) }
-  })
+  const extents = new Map(rows.map(([{ partition }, row]) => [partition, extentOf(row)]))
+  return round.map((listed) => ({ ...listed, ...extents.get(listed.partition) }))
 }

@@ -1,7 +1,7 @@
 /** What retention does with the segments of a topic. Brokers of lograft support this, others do not. */
 import { DescribeRetention } from '../../src/protocol/apis/describe-retention.ts'
 import { checkOptions } from '../base/options.ts'
-import { partitionName, type TopicPartition } from '../base/partition.ts'
+import type { TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { plainConfigs, type WithConfigValues } from './admin-configs.ts'
 import { retryFailedPartitions } from './item-results.ts'
@@ -131,10 +131,7 @@ export async function describeRetention(
       )
     },
   )
-  return partitions.flatMap((item) => {
-    const row = rows.get(partitionName(item))
-    return row === undefined ? [] : toRetention(item, row, row.responseTimeMs)
-  })
+  return rows.map(([item, row]) => toRetention(item, row, row.responseTimeMs))
 }
 
 type Row = ReturnType<typeof DescribeRetention.decodeResponse>['topics'][number]['partitions'][number]

@@ -9,15 +9,10 @@ import { DeleteTopics } from '../../src/protocol/apis/delete-topics.ts'
 import { zeroUuid } from '../../src/protocol/notation.ts'
 import { asKafkaError, BrokerRefused, type KafkaError, throwErrors } from '../base/errors.ts'
 import { checkList, checkOptions, checkWholeNumber } from '../base/options.ts'
-import {
-  checkTopic,
-  distinctPartitions,
-  groupByTopic,
-  partitionName,
-  type TopicPartition,
-} from '../base/partition.ts'
+import { checkTopic, distinctPartitions, partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { TopicMetadata } from '../connection/metadata.ts'
+import { byTopic, rowFinder } from '../partitions/topic-lists.ts'
 import {
   checkLimits,
   describeConfigs,
@@ -338,29 +333,19 @@ export async function deleteRecords(
   // Of several bounds for a partition the largest includes the others.
   const bound = ({ before }: RecordsToDelete): number => (before === 'end' ? Infinity : before)
   const largest = distinctPartitions([...wanted].sort((a, b) => bound(a) - bound(b)))
-  const rows = await retryFailedPartitions(cluster, 'deletion of records', largest, (leader, items) =>
-    deleteFromLeader(cluster, leader, items),
-  )
-  return wanted.flatMap(({ topic, partition }) => {
-    const row = rows.get(partitionName({ topic, partition }))
-    return row === undefined ? [] : { topic, partition, lowWatermark: row.lowWatermark }
+  const rows = await retryFailedPartitions(cluster, 'deletion of records', largest, async (leader, items) => {
+    const topics = byTopic(items, ({ partition, before }) => ({
+      partitionIndex: partition,
+      offset: before === 'end' ? -1 : before,
+    }))
+    const timeoutMs = cluster.settings.requestTimeoutMs
+    const rowOf = rowFinder((await cluster.request(leader, DeleteRecords, { topics, timeoutMs })).topics)
+    return items.map(({ route }) => rowOf(route))
   })
-}
-
-async function deleteFromLeader(cluster: Cluster, leader: number, items: readonly RecordsToDelete[]) {
-  const response = await cluster.request(leader, DeleteRecords, {
-    topics: [...groupByTopic(items)].map(([name, list]) => ({
-      name,
-      partitions: list.map(({ partition, before }) => ({
-        partitionIndex: partition,
-        offset: before === 'end' ? -1 : before,
-      })),
-    })),
-    timeoutMs: cluster.settings.requestTimeoutMs,
-  })
-  return items.map((item) =>
-    response.topics
-      .find(({ name }) => name === item.topic)
-      ?.partitions.find(({ partitionIndex }) => partitionIndex === item.partition),
-  )
+  const starts = new Map(rows.map(([item, row]) => [partitionName(item), row.lowWatermark]))
+  return wanted.map(({ topic, partition }) => ({
+    topic,
+    partition,
+    lowWatermark: starts.get(partitionName({ topic, partition })) as number,
+  }))
 }

@@ -7,7 +7,7 @@ import {
   asKafkaError,
   ConnectionLost,
   InvalidArgument,
-  KafkaError,
+  type KafkaError,
   missingFromResponse,
   refused,
   throwErrors,
@@ -15,7 +15,7 @@ import {
 import { checkList } from '../base/options.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import { sendToLeaders, withRoutes } from '../partitions/leader-queue.ts'
+import { type Query, retryAtLeaders } from '../partitions/leader-queue.ts'
 
 export interface ItemResult<Item> {
   readonly item: Item
@@ -34,6 +34,8 @@ const finalCodes = new Set<string>([
   'ELIGIBLE_LEADERS_NOT_AVAILABLE',
   'ELECTION_NOT_NEEDED',
 ])
+
+const isTransient = (error: KafkaError): boolean => error.retriable && !finalCodes.has(error.code)
 
 /** Whether the request may have taken effect in spite of the error. */
 const leavesDoubt = (error: KafkaError): boolean =>
@@ -91,7 +93,7 @@ export async function retryFailedItems<Item>(
     const failed: { item: Item; error: KafkaError }[] = []
     for (const { item, error } of results)
       if (error !== null && !(inDoubt.has(item) && (await isDone(error, item)))) failed.push({ item, error })
-    const retriable = failed.filter(({ error }) => error.retriable && !finalCodes.has(error.code))
+    const retriable = failed.filter(({ error }) => isTransient(error))
     for (const { item, error } of failed) {
       if (!retriable.some((other) => other.item === item)) failures.push(error)
     }
@@ -104,31 +106,24 @@ export async function retryFailedItems<Item>(
 /**
  * Like `retryFailedItems`, for a request that only the leader of a partition serves.
  * @param request resolves to the response's row for each of `items`, in their order
- * @returns the rows by partition name
+ * @returns each of `partitions` with its row
  */
 export async function retryFailedPartitions<Item extends TopicPartition, Row extends ResultRow>(
   cluster: Cluster,
   what: string,
   partitions: readonly Item[],
-  request: (leader: number, items: readonly Item[]) => Promise<readonly (Row | undefined)[]>,
-): Promise<Map<string, Row>> {
-  const found = new Map<string, Row>()
-  await retryFailedItems(cluster, what, partitions, async (left) => {
-    const queries = await withRoutes(cluster, left)
-    const results = await sendToLeaders(cluster.scope, queries, async (leader, items) => {
-      const rows = await request(leader, items)
-      return items.map((item, i) => {
-        const row = rows[i]
-        if (row?.errorCode === 0) found.set(partitionName(item), row)
-        return itemResult(item, row, `partition ${partitionName(item)}`)
-      })
-    })
-    return results.map((result) => {
-      if (result instanceof KafkaError) throw result
-      return result
+  request: (leader: number, items: readonly (Item & Query)[]) => Promise<readonly (Row | undefined)[]>,
+): Promise<[Item, Row][]> {
+  checkList(what, partitions)
+  const results = await retryAtLeaders(cluster, what, partitions, async (leader, items) => {
+    const rows = await request(leader, items)
+    return items.map((item, at) => {
+      const { error } = itemResult(item, rows[at], `partition ${partitionName(item)}`)
+      return error !== null && isTransient(error) ? error : { row: rows[at], error }
     })
   })
-  return found
+  throwErrors(results.flatMap(({ error }) => error ?? []))
+  return partitions.map((item, at) => [item, results[at]?.row as Row])
 }
 
 type ResultRow = { readonly errorCode: number; readonly errorMessage?: string | null }

@@ -1,6 +1,6 @@
 /**
- * Routes queries about partitions to their leaders, and combines them into few requests. A query gets one attempt: how
- * long to retry, and where to learn of a new leader, is up to the caller.
+ * Routes queries about partitions to their leaders, and combines them into few requests. Except in `retryAtLeaders`, a
+ * query gets one attempt: how long to retry, and where to learn of a new leader, is up to the caller.
  */
 import { isError } from '../../src/base/errors.ts'
 import type { CancellationScope } from '../base/cancellation-scope.ts'
@@ -85,6 +85,33 @@ export async function sendToLeaders<Q extends Query, Result>(
     throw error
   }
   return await Promise.all(queries.map((query) => queue.request(query).catch(asOutcome)))
+}
+
+/**
+ * Follows the leaders in the client's metadata until every item has a result, and returns the results in the order of
+ * the items. It repeats only those that have failed with a retriable error, so `send` must be safe to repeat.
+ * @throws KafkaError
+ */
+export async function retryAtLeaders<Item extends TopicPartition, Result>(
+  cluster: Cluster,
+  what: string,
+  items: readonly Item[],
+  send: SendQueries<Item & Query, Result>,
+  timeoutMs?: number,
+): Promise<Result[]> {
+  const results = new Map<Item, Result>()
+  const attempt = async (): Promise<void> => {
+    const left = items.filter((item) => !results.has(item))
+    const outcomes = await sendToLeaders(cluster.scope, await withRoutes(cluster, left), send)
+    const errors: KafkaError[] = []
+    for (const [at, outcome] of outcomes.entries()) {
+      if (outcome instanceof KafkaError) errors.push(outcome)
+      else results.set(left[at] as Item, outcome)
+    }
+    if (errors.length > 0) throw errors.find(({ retriable }) => !retriable) ?? errors[0]
+  }
+  if (items.length > 0) await cluster.retryUntilTopicExists(what, attempt, timeoutMs)
+  return items.map((item) => results.get(item) as Result)
 }
 
 interface QueueOptions {
