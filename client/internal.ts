@@ -72,7 +72,7 @@ export {
 } from './handlers/dead-letter-headers.ts'
 export { addMarks, readMarks, type TopicMarks } from './handlers/dead-letter-marks.ts'
 export { Originals } from './handlers/dead-letter-originals.ts'
-export { fetchPartition, nothingFetched } from './partitions/fetch-partition.ts'
+export { fetchPartition, readPartition } from './partitions/fetch-partition.ts'
 export {
   LeaderQueue,
   type PartitionRoute,

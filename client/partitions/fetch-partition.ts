@@ -8,6 +8,7 @@ import type { ConnectionPurpose } from '../connection/broker-pool.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { AbortedTransactions } from '../consumer/aborted-transactions.ts'
 import { type FetchedLog, fetchFromLeader, type LogBounds } from './leader-reads.ts'
+import { listOffsets } from './list-offsets.ts'
 
 export interface PartitionFetch extends TopicPartition {
   /** The fetch fails with UNKNOWN_TOPIC_ID if this topic was deleted. Kafka before 3.1 ignores the id. */
@@ -74,6 +75,26 @@ export async function fetchPartition(cluster: Cluster, fetch: PartitionFetch): P
   }
   const whole = bytes.subarray(0, last + batch.batchSize(bytes, last))
   return { outcome: 'batches', ...bounds, bytes: whole, nextOffset: batch.nextOffset(bytes, last), aborted }
+}
+
+/** `offset` is where the read has begun. 'outOfRange' means that it is beyond the end. */
+type PartitionRead = Exclude<PartitionFetchResult, { outcome: 'pending' | 'throttled' }> & {
+  readonly offset: number
+}
+
+/** Fetches with retries. If retention has deleted the offset, it reads from the log start instead. @throws KafkaError */
+export async function readPartition(cluster: Cluster, fetch: PartitionFetch): Promise<PartitionRead> {
+  const { topic, partition, offset } = fetch
+  const what = `partition ${partitionName(fetch)}`
+  const fetched = await cluster.retry(what, async () => {
+    const result = await fetchPartition(cluster, fetch)
+    if (result.outcome === 'pending' || result.outcome === 'throttled') throw nothingFetched(what, result)
+    return result
+  })
+  if (fetched.outcome !== 'outOfRange') return { ...fetched, offset }
+  const [start] = await listOffsets(cluster, [{ topic, partition, at: 'beginning' }])
+  if (start === undefined || start.offset <= offset) return { ...fetched, offset }
+  return await readPartition(cluster, { ...fetch, offset: start.offset })
 }
 
 /**

@@ -5,13 +5,7 @@
  */
 import { createHash } from 'node:crypto'
 import { OffsetConflict, type Producer, type ProducerRecord } from '../../../client/client.ts'
-import {
-  AbortedTransactions,
-  Admin,
-  type Cluster,
-  fetchPartition,
-  nothingFetched,
-} from '../../../client/internal.ts'
+import { AbortedTransactions, type Cluster, readPartition } from '../../../client/internal.ts'
 import { recordsOf } from '../../log/recovery/dump.ts'
 import * as batch from '../../records/batch.ts'
 import { batchPositions } from '../../records/scan.ts'
@@ -181,27 +175,21 @@ export class NewerValues {
 
   /** Reads the partition up to its present end. If it finds a newer record of a lost key, no more records of that key are appended. */
   async #readToEnd(): Promise<void> {
-    const { topic, partition } = this.#target
-    const what = `partition ${topic}-${partition}`
-    for (let end = Infinity; this.#position < end; )
-      end = Math.min(end, await this.#cluster.retry(what, () => this.#fetch(what)))
+    for (let end = Infinity; this.#position < end; ) end = Math.min(end, await this.#fetch())
   }
 
   /** Returns the last stable offset. */
-  async #fetch(what: string): Promise<number> {
+  async #fetch(): Promise<number> {
     const { topic, topicId, partition } = this.#target
     const request = { topic, topicId, partition, offset: this.#position, bytesMax: fetchBytesMax }
-    const fetched = await fetchPartition(this.#cluster, { ...request, isolation: 'read_committed' })
+    const fetched = await readPartition(this.#cluster, { ...request, isolation: 'read_committed' })
+    if (fetched.outcome === 'outOfRange')
+      throw new CommandError(
+        `${topic}-${partition} has lost records while it was read: run the command again`,
+      )
+    if (fetched.offset > this.#position) this.#completeFrom = fetched.offset
+    this.#position = fetched.offset
     if (fetched.outcome === 'atEnd') return this.#position
-    if (fetched.outcome === 'outOfRange') {
-      const [first] = await new Admin(this.#cluster).listOffsets([{ topic, partition, at: 'beginning' }])
-      if (first === undefined || first.offset <= this.#position)
-        throw nothingFetched(what, { outcome: 'atEnd' })
-      this.#position = first.offset
-      this.#completeFrom = first.offset
-      return Infinity
-    }
-    if (fetched.outcome !== 'batches') throw nothingFetched(what, fetched)
     const { bytes } = fetched
     const aborted = new AbortedTransactions(fetched.aborted)
     let expected = this.#position

@@ -2,7 +2,7 @@
  * Finds the offsets at which a partition has no record, because a repair has given it up or compaction has removed it.
  * Empty batches hold its place in the same epoch, so a comparison of epochs takes the record for present.
  */
-import { type Cluster, fetchPartition, nothingFetched } from '../../../client/internal.ts'
+import { type Cluster, readPartition } from '../../../client/internal.ts'
 import { partitionPoint } from '../../base/binary-search.ts'
 import type { OffsetRange } from '../../log/recovery/survey.ts'
 import * as batch from '../../records/batch.ts'
@@ -30,22 +30,17 @@ export class PartitionGaps {
 
   /** Whether `offset` lies in a gap. The partition is read once, so ask for new offsets in ascending order. @throws KafkaError */
   async has(offset: number): Promise<boolean> {
-    const what = `partition ${this.#partition.topic}-${this.#partition.partition}`
-    if (offset >= this.#unreadFrom)
-      this.#unreadFrom = await this.#cluster.retry(what, () => this.#fetch(offset, what))
+    if (offset >= this.#unreadFrom) this.#unreadFrom = await this.#fetch(offset)
     const gaps = this.#gaps
     const gap = gaps[partitionPoint(gaps.length, (at) => (gaps[at] as OffsetRange).to <= offset)]
     return gap !== undefined && gap.from <= offset
   }
 
   /** Notes the gaps in one response, and returns the offset at which the next one has to begin. */
-  async #fetch(offset: number, what: string): Promise<number> {
+  async #fetch(offset: number): Promise<number> {
     const request = { ...this.#partition, offset, bytesMax: fetchBytesMax }
-    const fetched = await fetchPartition(this.#cluster, { ...request, isolation: 'read_uncommitted' })
-    if (fetched.outcome === 'atEnd') return Infinity
-    // Retention has deleted this batch meanwhile.
-    if (fetched.outcome === 'outOfRange') return offset + 1
-    if (fetched.outcome !== 'batches') throw nothingFetched(what, fetched)
+    const fetched = await readPartition(this.#cluster, { ...request, isolation: 'read_uncommitted' })
+    if (fetched.outcome !== 'batches') return Infinity
     const { bytes, nextOffset } = fetched
     // A repair may put a transaction's marker at the offset of a lost record.
     for (const at of batchPositions(bytes))

@@ -5,14 +5,7 @@
  * that has a subject in the registry is read until the first such record.
  */
 import type { TopicPartition } from '../../../client/client.ts'
-import {
-  Admin,
-  type Cluster,
-  fetchPartition,
-  framingOf,
-  nothingFetched,
-  partitionName,
-} from '../../../client/internal.ts'
+import { type Cluster, framingOf, partitionName, readPartition } from '../../../client/internal.ts'
 import { Refused } from '../../base/errors.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
 import { baseOffset } from '../../records/batch.ts'
@@ -245,35 +238,19 @@ function recordsOf(batch: Buffer): Sampled[] {
 }
 
 /** Reads the records of open and aborted transactions too, which come from the same serializers. */
-function readSample(
+async function readSample(
   cluster: Cluster,
   place: Place & { readonly offset: number },
   bytesMax: number,
 ): Promise<{ records: Sampled[]; nextOffset: number }> {
-  const what = `partition ${partitionName(place)}`
-  return cluster.retry(what, async () => {
-    const fetched = await fetchPartition(cluster, {
-      ...place,
-      bytesMax,
-      isolation: 'read_uncommitted',
-    })
-    if (fetched.outcome === 'atEnd') return { records: [], nextOffset: Infinity }
-    if (fetched.outcome === 'outOfRange') {
-      const { topic, partition, offset } = place
-      const [first] = await new Admin(cluster).listOffsets([{ topic, partition, at: 'beginning' }])
-      return {
-        records: [],
-        nextOffset: first !== undefined && first.offset > offset ? first.offset : Infinity,
-      }
-    }
-    if (fetched.outcome !== 'batches') throw nothingFetched(what, fetched)
-    try {
-      const { batches, nextOffset } = committedBatches(fetched.bytes, place.offset, [])
-      return { records: batches.flatMap(recordsOf), nextOffset }
-    } catch (error) {
-      // The copy reports damaged records.
-      if (error instanceof Refused) return { records: [], nextOffset: fetched.nextOffset }
-      throw error
-    }
-  })
+  const fetched = await readPartition(cluster, { ...place, bytesMax, isolation: 'read_uncommitted' })
+  if (fetched.outcome !== 'batches') return { records: [], nextOffset: Infinity }
+  try {
+    const { batches, nextOffset } = committedBatches(fetched.bytes, fetched.offset, [])
+    return { records: batches.flatMap(recordsOf), nextOffset }
+  } catch (error) {
+    // The copy reports damaged records.
+    if (error instanceof Refused) return { records: [], nextOffset: fetched.nextOffset }
+    throw error
+  }
 }
