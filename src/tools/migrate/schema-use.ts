@@ -8,7 +8,7 @@ import type { TopicPartition } from '../../../client/client.ts'
 import { type Cluster, framingOf, partitionName, readPartition } from '../../../client/internal.ts'
 import { Refused } from '../../base/errors.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
-import { baseOffset } from '../../records/batch.ts'
+import { baseOffset, nextOffset as offsetAfter } from '../../records/batch.ts'
 import type { RecordView } from '../../records/record.ts'
 import { readRecords } from '../../records/records.ts'
 import { forEachResource, problemWith, type Remark } from './findings.ts'
@@ -77,8 +77,8 @@ interface CopiedTopic {
   /** The sums of `evidenceOf` over the batches. */
   key: number
   value: number
-  /** The offset from which each partition has been inspected. */
-  readonly starts: Map<number, number>
+  /** The offsets that the copy of each partition has passed. */
+  readonly ranges: Map<number, { readonly from: number; readonly to: number }>
 }
 
 const weightOf = (copied: CopiedTopic | undefined): number => Math.max(copied?.key ?? 0, copied?.value ?? 0)
@@ -108,12 +108,18 @@ export class SchemaUse {
   /** Takes the batches that are copied. Each is judged on its own, because it comes from one producer. */
   inspect({ topic, topicId, partition }: Place, batches: readonly Buffer[]): void {
     const key = `${topic} ${topicId}`
-    const copied = this.#copied.get(key) ?? { hasIds: false, key: 0, value: 0, starts: new Map() }
+    const copied: CopiedTopic = this.#copied.get(key) ?? {
+      hasIds: false,
+      key: 0,
+      value: 0,
+      ranges: new Map(),
+    }
     this.#copied.set(key, copied)
     for (const batch of batches) {
       if (weightOf(copied) >= conclusiveWeight) return
       const records = recordsOf(batch)
-      if (!copied.starts.has(partition)) copied.starts.set(partition, baseOffset(batch, 0))
+      const from = copied.ranges.get(partition)?.from ?? baseOffset(batch, 0)
+      copied.ranges.set(partition, { from, to: offsetAfter(batch, 0) })
       for (const part of parts) {
         const framings = framingsOf(records, part)
         copied.hasIds ||= framings.some(hasId)
@@ -145,16 +151,16 @@ export class SchemaUse {
     return await forEachResource(topics, async ({ state, places, ...topic }) => {
       state.isFound ||= hasRegistry && hasIds(topic)
       for (const place of places) {
-        const [start = 0, logEnd = 0] = [starts, ends].map((offsets) => offsets.get(partitionName(place)))
-        if (state.isFound || start >= logEnd) continue
+        const [start = 0, end = 0] = [starts, ends].map((offsets) => offsets.get(partitionName(place)))
+        if (state.isFound || start >= end) continue
+        const read = (from: number, to: number): Promise<boolean> =>
+          registered?.has(topic.name)
+            ? this.#scan(place, from, to, (records) => namesSchemas(records, true))
+            : this.#sample(place, from, to, hasRegistry)
         // Records that were copied without any sign of a schema need not be read again.
-        const copiedFrom = hasIds(topic)
-          ? undefined
-          : this.#copied.get(topic.key)?.starts.get(place.partition)
-        const end = Math.min(logEnd, copiedFrom ?? Infinity)
-        state.isFound = registered?.has(topic.name)
-          ? await this.#scan(place, start, end, (records) => namesSchemas(records, true))
-          : await this.#sample(place, start, end, hasRegistry)
+        const copied = hasIds(topic) ? undefined : this.#copied.get(topic.key)?.ranges.get(place.partition)
+        const { from, to } = copied ?? { from: end, to: end }
+        state.isFound = (await read(start, from)) || (await read(Math.max(start, to), end))
         state.sampled.add(place.partition)
       }
       return state.isFound ? [problemWith(topic, lacksSchemas)] : []

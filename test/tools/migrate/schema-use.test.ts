@@ -53,6 +53,14 @@ t.test('a run samples only the records that it has not copied', async (t) => {
   t.equal(await countSamples(), 1)
 })
 
+t.test('a run also samples the records after the last one that it has copied', async (t) => {
+  const sides = await startSides(t)
+  await sides.source.admin.createTopics([{ name: '_schemas', configs: { 'cleanup.policy': 'compact' } }])
+  await sides.source.send(['a=1'])
+  await sides.source.transact('abort', [`a=${hex(framed)}`])
+  t.match(await migrate(sides), problem)
+})
+
 t.test('a single record with a schema is found anywhere in a topic that has a subject', async (t) => {
   const sides = await startSides(t)
   await sides.source.admin.createTopics([{ name: '_schemas', configs: { 'cleanup.policy': 'compact' } }])
