@@ -222,9 +222,10 @@ for (const [at, [outerName, outer]] of all.entries()) {
       const level = outerName === 'an upgrade' ? newestLevel - 1 : newestLevel
       const brokers = new RealTimeCluster({ settings })
       t.teardown(() => brokers.stop())
-      // A cluster starts at the level of the first broker that registers.
       const start = (id: number, max: number) => brokers.start(id, { set: { featureLevelMax: `${max}` } })
-      await Promise.all([start(2, level), start(3, level)])
+      await Promise.all([1, 2, 3].map((id) => start(id, level)))
+      // Broker 1 is upgraded before the client learns its address.
+      await brokers.stop(1)
       await start(1, newestLevel)
       const scenario = new Scenario(brokers, level)
       await scenario.createTopics()
