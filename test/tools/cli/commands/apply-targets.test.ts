@@ -33,12 +33,12 @@ async function assertSession(t: Test, bootstrap: string) {
     code: 'UNKNOWN_TOPIC_OR_PARTITION',
   })
   const harmless = [
-    '{ name: spelt, partitions: 3, configs: { retention.ms: 1s } }',
-    '{ name: full, configs: { retention.ms: 30d } }',
+    '{ name: spelt, configs: { retention.ms: 1s } }',
+    '{ name: full, partitions: 3, configs: { retention.ms: 30d } }',
   ]
   t.match(await apply(harmless), { code: 0, stdout: /2 changes made/ })
   const { stdout: exported } = await lograft(['topic', 'export', '-b', bootstrap])
-  t.match(exported, /name: spelt\n +partitions: 3\n/)
+  t.match(exported, /name: full\n +partitions: 3\n/)
   t.match(await applyText(exported, '--check', '--prune'), { code: 0 })
   return apply
 }
