@@ -46,7 +46,8 @@ export async function startShared(
   const directory = mkdtempSync(join(tmpdir(), 'neighbors-'))
   const ordersFile = join(directory, 'orders')
   writeFileSync(ordersFile, Array.from({ length: orders }, (_, id) => `${orderOf(id)}\n`).join(''))
-  const { keyAndCert, ca } = new CertificateAuthority().issue().save(directory, 'broker')
+  // RSA keys are the usual ones. A signature with the default, P-256, is so much cheaper that it hides a slow handshake.
+  const { keyAndCert, ca } = new CertificateAuthority().issue({ keyType: 'rsa' }).save(directory, 'broker')
   const tlsPort = await freePort()
   const listener = `SSL://127.0.0.1:${tlsPort}`
   const settings = {
