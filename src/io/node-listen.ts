@@ -20,6 +20,11 @@ let accepted = 0
 /** Counts for all servers together, because they share the event loop. */
 export const acceptedCount = (): number => accepted
 
+/** The start of a handshake counts like an accept, because it also takes an iteration of the event loop. */
+export function countHandshake(): void {
+  accepted++
+}
+
 /**
  * Makes `server` listen. Resolves with null, or with a second server that passes the connections to ::1 on to `server`.
  * The caller closes both.

@@ -191,7 +191,7 @@ export interface File {
 }
 
 export interface Net {
-  /** How many connections the event loop has accepted, on any port. Absent where accepting needs no turn of it. */
+  /** The accepts and starts of TLS handshakes so far, on any port. Absent where they need no turn of the event loop. */
   readonly acceptedCount?: (() => number) | undefined
   /** Tells the test kit that only this process can reach the network, so that it puts HTTP on this network too. */
   readonly isSimulated?: boolean

@@ -94,7 +94,7 @@ export class ConfiguredPeerPort implements PeerPort {
 
   async #secure(port: number): Promise<void> {
     const { settings, onEvent } = this.#options
-    const { world, loopBudget, tls, listeners, addressOverrides } = this.#parts
+    const { world, tls, listeners, addressOverrides } = this.#parts
     const shared = listeners.find((one) => port !== 0 && one.port === port && this.#overlaps(one.host))
     if (shared !== undefined) {
       const remedy = 'change one of them, the latter with --peer-port or --voters'
@@ -119,7 +119,6 @@ export class ConfiguredPeerPort implements PeerPort {
     this.#net = new PeerTls({
       net: this.#net,
       clock: world.clock,
-      loopBudget,
       context: await tls.open(policy.listener, policy.requiresCertificate ? 'required' : 'none'),
       policy,
       verifiesHost: settings.ofListener(policy.listener).get('ssl.endpoint.identification.algorithm') !== '',

@@ -149,10 +149,10 @@ export class Server {
   /** Loads the certificates of a listener, if it uses TLS. @throws Refused INVALID_CONFIG */
   async prepare(listener: Listener): Promise<void> {
     if (!usesTls(listener)) return
-    const { settings, tls, world, loopBudget } = this.#broker
+    const { settings, tls, world } = this.#broker
     const context = await tls.open(listener.name, clientAuthOf(settings, listener))
     const { ClientTls } = await import('../security/tls/client-tls.ts')
-    this.#tls.set(listener.name, new ClientTls(listener, context, world.clock, loopBudget))
+    this.#tls.set(listener.name, new ClientTls(listener, context, world.clock))
   }
 
   /**

@@ -4,6 +4,7 @@ import { writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import t from 'tap'
+import { HandshakeQueue } from '../../src/io/handshake-queue.ts'
 import { LoopBudget } from '../../src/io/loop-budget.ts'
 import { NodeNet } from '../../src/io/node-net.ts'
 import { newDirectory } from '../support/directory.ts'
@@ -22,6 +23,16 @@ t.test('waiting connections do not take a turn each', async (t) => {
   for (let i = 0; i < 50; i++) connect(listening.port, listening.host).on('error', () => {})
   while (turns.length < 50) await budget.nextTurn()
   t.ok(new Set(turns).size < 10, `accepted in the turns ${turns.join()}`)
+})
+
+t.test('waiting handshakes do not take a turn each', async (t) => {
+  const clock = { monotonic: () => 0, soon }
+  const budget = new LoopBudget(clock, 5, undefined, new NodeNet())
+  const queue = new HandshakeQueue(clock)
+  const turns: number[] = []
+  for (let i = 0; i < 50; i++) queue.add(() => turns.push(budget.turn))
+  while (turns.length < 50) await budget.nextTurn()
+  t.equal(new Set(turns).size, 1)
 })
 
 t.test('endless connections postpone a turn by 10 ms', async (t) => {

@@ -3,7 +3,6 @@
 import type { EventName } from '../../base/event.ts'
 import { anonymous } from '../../base/request-origin.ts'
 import { type Listener, usesSasl } from '../../config/listeners.ts'
-import type { LoopBudget } from '../../io/loop-budget.ts'
 import type { TlsConnection } from '../../io/node-tls.ts'
 import type { Clock, Connection } from '../../io/world.ts'
 import { Handshakes } from './handshakes.ts'
@@ -27,10 +26,10 @@ export class ClientTls {
   readonly #context: TlsContext
   readonly #handshakes: Handshakes
 
-  constructor(listener: Listener, context: TlsContext, clock: Clock, loopBudget: LoopBudget) {
+  constructor(listener: Listener, context: TlsContext, clock: Clock) {
     this.#listener = listener
     this.#context = context
-    this.#handshakes = new Handshakes({ context, clock, loopBudget, handshakesMax })
+    this.#handshakes = new Handshakes({ context, clock, handshakesMax })
   }
 
   accept(plain: Connection, observer: ClientObserver): void {

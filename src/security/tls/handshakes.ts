@@ -1,5 +1,5 @@
 /** The handshakes of one port that are in progress: bounded in number and time, with a reason for each failure. */
-import type { LoopBudget } from '../../io/loop-budget.ts'
+import { HandshakeQueue } from '../../io/handshake-queue.ts'
 import { acceptTls, type TlsConnection } from '../../io/node-tls.ts'
 import type { Clock, Connection } from '../../io/world.ts'
 import type { TlsContext } from './tls-context.ts'
@@ -21,7 +21,6 @@ export interface AcceptObserver {
 export interface HandshakesOptions {
   readonly context: TlsContext
   readonly clock: Clock
-  readonly loopBudget: LoopBudget
   /** The limit on handshakes in progress. Beyond it, the oldest is aborted. */
   readonly handshakesMax: number
 }
@@ -30,18 +29,22 @@ export class Handshakes {
   readonly #options: HandshakesOptions
   /** The abort function of each handshake in progress, the oldest first. */
   readonly #pending = new Set<(reason: string | null) => void>()
+  readonly #queue: HandshakeQueue
 
   constructor(options: HandshakesOptions) {
     this.#options = options
+    this.#queue = new HandshakeQueue(options.clock)
   }
 
   accept(plain: Connection, observer: AcceptObserver): void {
-    const { context, clock, loopBudget, handshakesMax } = this.#options
+    const { context, clock, handshakesMax } = this.#options
     const [oldest] = this.#pending
     if (this.#pending.size >= handshakesMax)
       oldest?.(`it was the oldest of ${handshakesMax} incomplete handshakes`)
+    let firstBytes = Buffer.alloc(0)
     const finish = (): boolean => {
       timer.cancel()
+      this.#queue.delete(start)
       return this.#pending.delete(abort)
     }
     const abort = (reason: string | null): void => {
@@ -52,11 +55,7 @@ export class Handshakes {
     const timer = clock.setTimer(handshakeTimeoutMs, () =>
       abort(`it was not complete after ${handshakeTimeoutMs} ms`),
     )
-    const start = (firstBytes: Buffer): void => {
-      if (!this.#pending.has(abort)) return
-      // Defer the handshake when the turn is used up: its signature takes about a millisecond, and a storm of them must
-      // not delay heartbeats.
-      if (loopBudget.isSpent) return void loopBudget.nextTurn().then(() => start(firstBytes))
+    const start = (): void => {
       acceptTls(plain, firstBytes, context, {
         established: (connection) => (finish() ? observer.established(connection) : connection.destroy()),
         failed: (error) => abort(describeHandshakeError(error)),
@@ -67,7 +66,8 @@ export class Handshakes {
     plain.onData = (chunk) => {
       if (chunk[0] === handshakeRecord) {
         plain.pause()
-        start(Buffer.from(chunk))
+        firstBytes = Buffer.from(chunk)
+        this.#queue.add(start)
       } else if (finish()) observer.plaintext(chunk)
     }
   }

@@ -3,7 +3,6 @@ import { Faulted } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
 import type { PeerTlsPolicy } from '../../config/peer-security.ts'
 import { EventLimiter } from '../../io/event-limiter.ts'
-import type { LoopBudget } from '../../io/loop-budget.ts'
 import { connectTls, type TlsConnection } from '../../io/node-tls.ts'
 import type { Clock, Connection, ListeningPort, Net } from '../../io/world.ts'
 import { describeHandshakeError, Handshakes } from './handshakes.ts'
@@ -13,7 +12,6 @@ import type { TlsContext } from './tls-context.ts'
 export interface PeerTlsOptions {
   readonly net: Net
   readonly clock: Clock
-  readonly loopBudget: LoopBudget
   readonly context: TlsContext
   readonly policy: PeerTlsPolicy
   readonly verifiesHost: boolean
@@ -37,8 +35,8 @@ export class PeerTls implements Net {
   }
 
   async listen(...[address, onConnection, onFault]: Parameters<Net['listen']>): Promise<ListeningPort> {
-    const { net, clock, loopBudget, context } = this.#options
-    const handshakes = new Handshakes({ context, clock, loopBudget, handshakesMax })
+    const { net, clock, context } = this.#options
+    const handshakes = new Handshakes({ context, clock, handshakesMax })
     const port = await net.listen(address, (plain) => this.#accept(plain, handshakes, onConnection), onFault)
     return {
       host: port.host,

@@ -2,7 +2,6 @@
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import t, { type Test } from 'tap'
-import { LoopBudget } from '../../../src/io/loop-budget.ts'
 import { NodeDisk } from '../../../src/io/node-disk.ts'
 import { NodeNet } from '../../../src/io/node-net.ts'
 import type { Connection } from '../../../src/io/world.ts'
@@ -25,12 +24,7 @@ async function listen(t: Test, established: (connection: Connection) => void = (
   const events = new Events()
   const world = { clock, disk: new NodeDisk() }
   const context = new TlsContext({ name: 'SSL', properties, clientAuth: 'none', world, onEvent: () => {} })
-  const handshakes = new Handshakes({
-    context,
-    clock,
-    loopBudget: new LoopBudget(clock, 10),
-    handshakesMax: 2,
-  })
+  const handshakes = new Handshakes({ context, clock, handshakesMax: 2 })
   const report = (event: string, message: string) => events.add({ level: 'info', event, message })
   const port = await new NodeNet().listen({ host: '127.0.0.1', port: 0 }, (plain) => {
     handshakes.accept(plain, {
