@@ -457,11 +457,6 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
     this.#delivery.redeliverFrom(offset)
   }
 
-  /** @internal Leaves the loop, but the next one continues after the current item. */
-  skipCurrent(): void {
-    this.#delivery.dropCurrent()
-  }
-
   /**
    * Waits for the records in progress, commits processed records, leaves the group and ends the loop or `run`, all
    * within `timeoutMs`. Without that option, a loop has only 4 s for its current record, because a loop that awaits

@@ -66,9 +66,7 @@ export class TypedConsumer<T extends TopicTypes, N extends TopicName<T>>
    * @throws SerdeFailed when a record cannot be deserialized
    */
   [Symbol.asyncIterator](): AsyncIterator<TypedRecord<T, N>> {
-    return this.#iterator(this.consumer.recordIterator(), (record) =>
-      this.#decode(record, () => this.consumer.skipCurrent()),
-    )
+    return this.#iterator(this.consumer.recordIterator(), (record) => this.#decode(record))
   }
 
   /**
@@ -80,11 +78,7 @@ export class TypedConsumer<T extends TopicTypes, N extends TopicName<T>>
       const records: TypedRecord<T, N>[] = []
       for (const record of batch.records) {
         try {
-          const decoded = this.#decode(record, () => {
-            if (records.length > 0) return
-            this.consumer.redeliverFrom(record.offset + 1)
-            this.consumer.skipCurrent()
-          })
+          const decoded = this.#decode(record)
           const typed = decoded instanceof Promise ? await decoded : decoded
           if (typed !== null) records.push(typed)
         } catch (error) {
@@ -137,29 +131,20 @@ export class TypedConsumer<T extends TopicTypes, N extends TopicName<T>>
   async decodeBatch(batch: ConsumerBatch): Promise<TypedBatch<T, N>> {
     const records: TypedRecord<T, N>[] = []
     for (const record of batch.records) {
-      const decoded = this.#decode(record, () => {})
+      const decoded = this.#decode(record)
       const typed = decoded instanceof Promise ? await decoded : decoded
       if (typed !== null) records.push(typed)
     }
     return withRecords(batch, records)
   }
 
-  /**
-   * Returns null for a record that `onDeserializationError` has accepted.
-   * @param onBadRecord called before the error of a record that is itself at fault is thrown
-   */
-  #decode(
-    record: ConsumerRecord,
-    onBadRecord: () => void,
-  ): TypedRecord<T, N> | Promise<TypedRecord<T, N> | null> {
+  /** Returns null for a record that `onDeserializationError` has accepted. */
+  #decode(record: ConsumerRecord): TypedRecord<T, N> | Promise<TypedRecord<T, N> | null> {
     const typed = deserialize<TypedRecord<T, N>>(this.#topics, record)
     if (!(typed instanceof Promise)) return typed
     return typed.catch((error: unknown) => {
-      if (!isFaultOfRecord(error)) throw error
-      if (this.#onDeserializationError !== undefined)
-        return report(this.#onDeserializationError, error, record)
-      onBadRecord()
-      throw error
+      if (!isFaultOfRecord(error) || this.#onDeserializationError === undefined) throw error
+      return report(this.#onDeserializationError, error, record)
     })
   }
 

@@ -30,7 +30,7 @@ interface TypedSubscription<N extends string> {
   })[]
   /**
    * Called with each record that cannot be deserialized, which is then skipped. Without it, a loop throws the error,
-   * and the next loop continues after that record. An unavailable schema registry never causes a record to be skipped.
+   * and the next loop gets that record again. An unavailable schema registry never causes a record to be skipped.
    */
   readonly onDeserializationError?: DeserializationErrorHandler
 }

@@ -84,8 +84,8 @@ t.test(
     const error = await failure(follow)
     t.type(error, SerdeFailed)
     t.match(error.message, new RegExp(`cannot deserialize the record at offset 1 of ${topic}-0: .*JSON`))
-    await follow()
-    t.same(seen, [1, 3], 'the next loop continues after that record')
+    t.match(await failure(follow), { message: /offset 1/ }, 'the next loop gets that record again')
+    t.same(seen, [1])
 
     const aside: [string, number][] = []
     const patient = typed.consumer({
@@ -155,6 +155,8 @@ t.test('a typed batch ends before a bad record, and its records keep their bytes
       seen.push(records.map(({ value, raw }) => [value, String(raw.value)]))
   }
   t.match(await failure(follow), { code: 'SERDE_FAILED', message: /offset 2/ })
+  t.match(await failure(follow), { code: 'SERDE_FAILED', message: /offset 2/ })
+  consumer.seek({ topic, partition: 0 }, 3)
   await follow()
   t.same(seen, [
     [
