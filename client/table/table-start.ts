@@ -67,8 +67,15 @@ export class TableStart {
   async #withoutSnapshots(partitions: readonly number[]): Promise<TablePartition[]> {
     const starts = await this.#topic.offsets('beginning', partitions)
     const states = Array.from(starts, ([partition, { offset }]) => new TablePartition(partition, offset))
-    if (this.#model.settings.fold === null) return states
     const trimmed = states.find(({ offset }) => offset > 0)
+    if (this.#model.settings.fold === null) {
+      if (trimmed === undefined || this.#topic.knowsConfigs) return states
+      throw new TableFailed(
+        this.#topic.name,
+        `the records of partition ${trimmed.partition} below offset ${trimmed.offset} were deleted, and without DescribeConfigs it is unknown whether retention has taken part of the state`,
+        'allow this user DescribeConfigs on the topic',
+      )
+    }
     if (trimmed !== undefined)
       throw this.#eventsDeleted(trimmed.partition, trimmed.offset, 'the table has no option snapshot')
     await mapConcurrently(partitions, (partition) => this.#series.holdWithoutSnapshots(partition)).catch(

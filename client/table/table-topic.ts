@@ -53,6 +53,11 @@ export class TableTopic {
     return topic
   }
 
+  /** Whether `hazard` says anything about the topic. */
+  get knowsConfigs(): boolean {
+    return this.#mayDescribeConfigs
+  }
+
   async readConfigs(): Promise<void> {
     if (!this.#mayDescribeConfigs) return
     const { name } = this

@@ -138,6 +138,28 @@ test(
   quickCleaner,
 )
 
+test(
+  'latest values whose retention cannot be checked are refused once records are deleted',
+  async (t, { client, cluster, sleep }) => {
+    const admin = client.admin()
+    await admin.createTopics([{ name: topic, configs: compacting }])
+    for (const key of 'aab') await client.producer().send({ topic, key, value: '1' })
+    while ((await cluster.records(topic)).length > 2) await sleep(500)
+    const deny = () =>
+      cluster.faults.failRequests({ api: 'DescribeConfigs', error: 'TOPIC_AUTHORIZATION_FAILED' })
+    const denial = deny()
+    await using compacted = await client.table(topic)
+    t.equal(compacted.size, 2, 'compaction is no deletion')
+    await denial.undo()
+    await admin.alterConfigs(resource, { 'cleanup.policy': 'compact,delete', 'retention.ms': -1 })
+    await admin.deleteRecords([{ topic, partition: 0, before: 2 }])
+    await t.resolves(client.table(topic), 'with safe configs, the deletion was deliberate')
+    deny()
+    await t.rejects(client.table(topic), { code: 'TABLE_FAILED', message: /below offset 2.*DescribeConfigs/ })
+  },
+  quickCleaner,
+)
+
 t.test('a user with only Read loads a table from its snapshot, and cannot write', async (t) => {
   await using cluster = await startCluster({
     security: {
