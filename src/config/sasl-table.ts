@@ -2,7 +2,7 @@
  * The settings of SASL, part of table.ts. src/security/authentication checks them together, and only for listeners that
  * use SASL: a file that was written for Kafka may name GSSAPI for a listener that this broker does not open.
  */
-import { int, long, row, secretText, text } from './row.ts'
+import { boolean, int, long, row, secretText, text } from './row.ts'
 
 const perListener = { per: 'listener' } as const
 const perMechanism = { per: 'mechanism' } as const
@@ -52,7 +52,16 @@ export const saslTable = {
     'How long the keys are used before they are loaded again, in ms. A token with an unknown key loads them earlier. That happens at most once in 10 s, or once a second for a file.',
     { negative: 0, ...perMechanism },
   ),
-  'sasl.oauthbearer.expected.issuer': text('', "The 'iss' claim that a token must have.", perMechanism),
+  'sasl.oauthbearer.expected.issuer': text(
+    '',
+    "The 'iss' claim that a token must have. Required with a key set.",
+    perMechanism,
+  ),
+  'sasl.oauthbearer.allow.unverified.issuer': boolean(
+    false,
+    'Whether sasl.oauthbearer.expected.issuer may be empty. Every issuer that signs with the same keys, such as another tenant of the provider, can then name any user.',
+    perMechanism,
+  ),
   'sasl.oauthbearer.expected.audience': row(
     'list',
     '',

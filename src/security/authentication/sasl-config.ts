@@ -200,6 +200,14 @@ function tokenConfig(
       setting,
       `is empty, but the listener ${listener} has OAUTHBEARER enabled: set it to the key set of your identity provider`,
     )
+  const issuer = view.get('sasl.oauthbearer.expected.issuer')
+  // Some providers sign the tokens of all their tenants with the same keys. Apache Kafka 4.4 has this rule too.
+  if (issuer === '' && !view.get('sasl.oauthbearer.allow.unverified.issuer'))
+    throw invalidSetting(
+      view.nameOf('sasl.oauthbearer.expected.issuer'),
+      `is empty, so the listener ${listener} would accept the tokens of every issuer that uses the same keys: ` +
+        "set it to the 'iss' claim of your tokens, or set sasl.oauthbearer.allow.unverified.issuer=true",
+    )
   return {
     keySet: {
       url: keySetUrl(setting, url),
@@ -207,7 +215,7 @@ function tokenConfig(
       refreshMs: view.get('sasl.oauthbearer.jwks.endpoint.refresh.ms'),
     },
     rules: {
-      issuer: view.get('sasl.oauthbearer.expected.issuer'),
+      issuer,
       audiences: listItems(view.get('sasl.oauthbearer.expected.audience')),
       subjectClaim: view.get('sasl.oauthbearer.sub.claim.name'),
       clockSkewMs: view.get('sasl.oauthbearer.clock.skew.seconds') * 1000,

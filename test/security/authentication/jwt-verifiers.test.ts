@@ -90,6 +90,15 @@ t.test(
   },
 )
 
+t.test('any issuer is accepted only on request, and only if none is expected', async (t) => {
+  const allowed = { 'sasl.oauthbearer.allow.unverified.issuer': true }
+  const token = await first.sign({ ...claims, iss: 'another tenant' })
+  const { verify, events } = await start({ ...allowed, 'sasl.oauthbearer.expected.issuer': '' })
+  t.equal(await verify(token), 'User:eve')
+  t.match(events, whole([{ event: 'authentication.weak', message: /every issuer/ }]))
+  t.match(await (await start(allowed)).verify(token), /'iss'/)
+})
+
 t.test('times must be in range, and no name may be repeated', async (t) => {
   const { verify } = await start()
   const exp = `"exp":${claims.exp}`

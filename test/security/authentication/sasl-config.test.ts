@@ -134,7 +134,11 @@ t.test("Kafka's own classes are accepted", async (t) => {
 
 t.test('what cannot work is refused at the start, without quoting a secret', async (t) => {
   const oauth = { 'sasl.enabled.mechanisms': 'OAUTHBEARER' }
-  const keysAt = (url: string) => ({ ...oauth, 'sasl.oauthbearer.jwks.endpoint.url': url })
+  const keysAt = (url: string, issuer = 'issuer') => ({
+    ...oauth,
+    'sasl.oauthbearer.jwks.endpoint.url': url,
+    'sasl.oauthbearer.expected.issuer': issuer,
+  })
   const cases: [SettingValues, RegExp][] = [
     [{}, /'sasl.enabled.mechanisms' is empty, but the listener SASL_PLAINTEXT uses SASL/],
     [{ 'sasl.enabled.mechanisms': 'SCRAM-SHA-256,GSSAPI' }, /GSSAPI \(Kerberos\), which is not supported/],
@@ -164,6 +168,7 @@ t.test('what cannot work is refused at the start, without quoting a secret', asy
     [{ ...jaasFile, 'java.security.auth.login.config': '/missing' }, /login.config': .*missing/],
     [jaasFile, /no section KafkaServer or sasl_plaintext.KafkaServer/],
     [oauth, /jwks.endpoint.url' is empty/],
+    [keysAt('https://127.0.0.1/keys', ''), /expected.issuer' is empty.*allow.unverified.issuer/],
     [keysAt('/keys.json'), /must be a URL/],
     [keysAt('file:keys.json'), /must be a URL/],
     [keysAt('https://user:SECRET@127.0.0.1/keys'), /must not contain a user or a password/],

@@ -45,8 +45,8 @@ t.test(
   async (t) => {
     const key = await signingKey('key')
     const [token, expired] = [
-      await key.sign({ sub: 'ann', exp: 4e9 }),
-      await key.sign({ sub: 'ann', exp: 1 }),
+      await key.sign({ sub: 'ann', iss: 'issuer', exp: 4e9 }),
+      await key.sign({ sub: 'ann', iss: 'issuer', exp: 1 }),
     ]
     const salted = pbkdf2Sync('SECRET-salted', 'salt', 4096, 32, 'sha256')
     const disk = new SimDisk().mount()
@@ -56,6 +56,7 @@ t.test(
       ...saslSettings,
       [jaasSetting]: `${plainModule} required password="SECRET-broker" user_ann="SECRET-plain";`,
       'sasl.oauthbearer.jwks.endpoint.url': 'file:///keys.json',
+      'sasl.oauthbearer.expected.issuer': 'issuer',
       'sasl.oauthbearer.client.credentials.client.secret': 'SECRET-ignored',
       'lograft.scram.initial.users': 'SCRAM-SHA-256=[name=cat,password=SECRET-initial]',
       'lograft.scram.reset.users': `SCRAM-SHA-256=[name=dog,salt=c2FsdA==,saltedpassword=${salted.toString('base64')}]`,
