@@ -160,6 +160,8 @@ export class Settings {
 
   #ignore(name: string, text: string, source: SettingSource): void {
     if (!retiredSettings.has(name)) {
+      const misspelling = guardMisspelling(name)
+      if (misspelling !== null) throw invalidSetting(name, misspelling)
       // Ignore unknown names in a file, which may be shared with other programs, unless they look like spelling
       // mistakes.
       const isForeign = source === 'file' && mostSimilar(name, settingNames) === null
@@ -283,6 +285,18 @@ export function isSettingName(name: string): name is SettingName {
 export function checkForBroker(name: string, row: Row<unknown>, value: unknown): void {
   const refusal = row.refusedByBroker?.[String(value)]
   if (refusal !== undefined) throw invalidSetting(name, refusal)
+}
+
+/** A broker that lacks one of these still starts, and admits more clients than intended. */
+const guards: readonly SettingName[] = ['authorizer.class.name', 'ssl.client.auth', 'ssl.truststore.location']
+
+/** Says why an unknown name may not be ignored, if it resembles a setting that keeps clients out. */
+export function guardMisspelling(name: string): string | null {
+  const wordsOfGuard = 3
+  const own = name.startsWith('listener.name.') ? name.split('.').slice(-wordsOfGuard).join('.') : name
+  const guard = mostSimilar(own, guards) ?? guards.find((one) => own.startsWith(one))
+  if (guard === undefined || guard === own) return null
+  return `is not a setting, and ignoring it could leave the broker open; did you mean '${guard}'?`
 }
 
 /** The setting for TLS or SASL that an ignored name was probably meant to be; null when none is similar. */

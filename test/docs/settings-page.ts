@@ -25,7 +25,8 @@ A setting has Kafka's name, or one that begins with \`lograft.\`. Later sources 
 4. AlterConfigs while the broker runs (\`lograft topic alter\`, \`lograft cluster alter\`, \`kafka-configs\`), where the table says so.
 
 \`log.retention.ms\` overrides \`log.retention.minutes\`, which overrides \`log.retention.hours\`, wherever they are set. Kafka settings that
-have no effect on lograft are accepted, and listed in one warning at startup; one that lograft cannot honor, and that would change a result, is rejected. Numbers may have any of Java's formats; the few values that
+have no effect on lograft are accepted, and listed in one warning at startup; one that lograft cannot honor, and that would change a result, is rejected. So is a misspelling of
+\`authorizer.class.name\`, \`ssl.client.auth\` or \`ssl.truststore.location\`. Numbers may have any of Java's formats; the few values that
 only one of the two brokers accepts are listed in [Kafka compatibility](kafka-differences.md#values-of-settings).
 
 ## Topics

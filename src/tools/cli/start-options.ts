@@ -16,7 +16,7 @@ import {
 } from '../../config/listeners.ts'
 import { type Environment, fromEnvironment, parseProperties, variableOf } from '../../config/properties.ts'
 import { scopedNameOfVariable } from '../../config/scoped-names.ts'
-import { mostSimilar, Settings, settingNames } from '../../config/settings.ts'
+import { guardMisspelling, mostSimilar, Settings, settingNames } from '../../config/settings.ts'
 import { decodeText } from '../../io/text-encoding.ts'
 import { ConfigProviders, isProviderSetting } from './config-providers.ts'
 import { ContainerFiles } from './container-files.ts'
@@ -144,6 +144,8 @@ export function brokerOptions(
       apply({ name: scoped, text: environment[variable] ?? '', source: 'environment', where: variable })
       continue
     }
+    const misspelling = guardMisspelling(variable.replace('LOGRAFT_', '').toLowerCase().replaceAll('_', '.'))
+    if (misspelling !== null) problems.push(`${variable} ${misspelling}`)
     const nearest = mostSimilar(variable, names.map(variableOf))
     const similar = nearest === null ? '' : `; did you mean ${nearest}?`
     warnings.push(`the environment variable ${variable} has no effect: no setting has this name${similar}`)

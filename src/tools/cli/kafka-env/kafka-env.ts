@@ -13,7 +13,7 @@ import {
   variableOf,
 } from '../../../config/properties.ts'
 import { parseScopedName, scopedNameOfVariable } from '../../../config/scoped-names.ts'
-import { intendedSecuritySetting, mostSimilar } from '../../../config/settings.ts'
+import { guardMisspelling, intendedSecuritySetting, mostSimilar } from '../../../config/settings.ts'
 import { topicSettingDefaults } from '../../../config/table.ts'
 import { listItems } from '../../../config/values.ts'
 import { isProviderSetting } from '../config-providers.ts'
@@ -78,7 +78,8 @@ function readMountedFile(config: ImageConfig, names: ReadonlySet<string>): void 
     const foreign: string[] = []
     for (const [name, text] of parseProperties(config.readFile(path, path))) {
       const isUnderstood = names.has(name) || isKafkaOnly(name) || isProviderSetting(name)
-      if (isUnderstood) config.settings.set(name, { text, origin: `${name} in ${path}` })
+      if (isUnderstood || guardMisspelling(name) !== null)
+        config.settings.set(name, { text, origin: `${name} in ${path}` })
       else foreign.push(name)
     }
     if (foreign.length > 0) config.warnings.push(`${path}: ${haveNoEffect(foreign)}`)
@@ -114,6 +115,8 @@ function reportUnused(config: ImageConfig, known: readonly string[]): void {
     const name = settingOfVariable(variable)
     const fault = kafkaOnlyFault(name, text)
     if (fault !== null) config.problems.push(`${variable}: setting '${name}' ${fault}. Remove it`)
+    const misspelling = guardMisspelling(name)
+    if (misspelling !== null) config.problems.push(`${variable} ${misspelling}`)
     const reason = reasonToIgnore(variable, text) ?? reasonOfSetting(config, name, text, known)
     byReason.set(reason, [...(byReason.get(reason) ?? []), variable])
   }
