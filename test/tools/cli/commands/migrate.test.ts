@@ -427,6 +427,17 @@ t.test('a target without an authorizer is a problem for a source with ACLs', asy
   await agree('--no-acls')
 })
 
+t.test("the target's own ACLs are a problem until --keep-acls names them", async (t) => {
+  const allowing = (user: string): ClusterOptions => ({
+    security: { superUsers: ['ANONYMOUS'], acls: [{ user, allow: ['Read'], topic: 'a' }] },
+  })
+  const { to, migrate, agree } = await clusters(t, allowing('shop'), allowing('monitor'))
+  t.match(await migrate(), { code: 1, stdout: /^problem: .*User:monitor/m })
+  await agree('--keep-acls', 'User:monitor')
+  const principals = (await to.admin().describeAcls()).map(({ principal }) => principal)
+  t.strictSame(principals.sort(), ['User:monitor', 'User:shop'])
+})
+
 t.test('variables and the current context apply only to the target', async (t) => {
   const { source, target, from } = await clusters(
     t,
