@@ -72,6 +72,11 @@ interface NextRequest {
 
 /** Bytes that a client may send after the end of its connection, before the connection is destroyed. */
 const discardedBytesMax = 1024 * 1024
+/** While the broker stops: the bounds on how long an ended connection must be silent before it is closed. */
+export const lingerMsMin = 100
+const lingerMsMax = 2000
+/** A client without a request for this long is idle. Consumers fetch twice a second by default. */
+const activeMs = 1000
 /** Responses up to this size are written even when the turn's budget is spent: writing costs less than waiting. */
 const shortBytes = 64 * 1024
 const prefixBytes = 4
@@ -113,7 +118,8 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
   #reservedBytes = 0
   #lastActiveMs: number
   #state: ConnectionState = { kind: 'open' }
-  #discardedBytes = 0
+  /** How many more bytes the client may send after the end of its connection. */
+  #discardableBytes = discardedBytesMax
 
   constructor(
     connection: Connection,
@@ -206,6 +212,31 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
     this.#updateReading()
   }
 
+  /** Like `finish`, but discards any amount of input, because the server's deadline bounds the wait. */
+  finishForStop(): void {
+    this.#discardableBytes = Infinity
+    this.finish()
+  }
+
+  /**
+   * Closes an ended connection without waiting for an idle client to close its side. The kernel still delivers what it
+   * has been given, unless the client sends more: that causes a reset, which drops the rest (RFC 9112 9.6). So the
+   * client must have been silent for as long as a slow one would take to read its responses. One that keeps
+   * sending gets that time too, and no more.
+   */
+  closeIfDelivered(nowMs: number): void {
+    const state = this.#state
+    if (state.kind !== 'ended' || this.#connection.pendingBytes > 0) return
+    const { slowReadMs } = this.#responses
+    const endedMs = nowMs - state.sinceMs
+    const isSilent = nowMs - this.#lastActiveMs >= Math.min(Math.max(slowReadMs, lingerMsMin), lingerMsMax)
+    if (endedMs >= (isSilent ? lingerMsMin : Math.max(slowReadMs, lingerMsMax))) this.destroy()
+  }
+
+  isActive(nowMs: number): boolean {
+    return nowMs - this.#lastActiveMs < activeMs
+  }
+
   async pauseUntil(wait: Promise<unknown>): Promise<void> {
     this.#pipeline.pauses.add(wait)
     await wait
@@ -269,12 +300,12 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
   }
 
   #received(chunk: Buffer): void {
+    this.#lastActiveMs = this.#listener.clock.monotonic()
     if (this.#state.kind !== 'open') {
-      this.#discardedBytes += chunk.length
-      if (this.#discardedBytes > discardedBytesMax) this.destroy()
+      this.#discardableBytes -= chunk.length
+      if (this.#discardableBytes < 0) this.destroy()
       return
     }
-    this.#lastActiveMs = this.#listener.clock.monotonic()
     this.#charge(chunk.length)
     if (this.#enforceSessionLimits(this.#lastActiveMs)) return
     this.#share.countRead(chunk.length)
@@ -416,7 +447,8 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
   }
 
   #drained(): void {
-    this.#responses.drained(this.#listener.clock.monotonic())
+    this.#lastActiveMs = this.#listener.clock.monotonic()
+    this.#responses.drained(this.#lastActiveMs)
     if (this.#share.mayWrite()) this.#resume()
   }
 

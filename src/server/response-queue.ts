@@ -66,6 +66,11 @@ export class ResponseQueue {
     return this.#recentBytes < windowBytesMin / 2 ? 'unknown' : 'keeping up'
   }
 
+  /** How long a slow client would take to read the recent responses, which may still be in the kernel's buffers. */
+  get slowReadMs(): number {
+    return this.#recentBytes / slowBytesPerMs
+  }
+
   /** Removes and returns what the socket has not been given. */
   takeQueued(): Buffer[] {
     const buffers = this.#queue.takeQueued()

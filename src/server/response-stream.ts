@@ -77,6 +77,11 @@ export class ResponseStream implements StalledResponses {
     return this.#queue.windowBytes
   }
 
+  /** See `ResponseQueue.slowReadMs`. */
+  get slowReadMs(): number {
+    return this.#queue.slowReadMs
+  }
+
   /** Queues responses. @param references the pooled memory in `chunks`, released when the socket has sent it */
   add(chunks: readonly ResponsePart[], references: readonly Buffer[]): void {
     if (this.#sections.length === 0 && chunks.every(isInMemory)) {

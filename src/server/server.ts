@@ -45,11 +45,12 @@ import type { MemoryUses } from '../config/memory-budget.ts'
 import type { ApiHandler } from '../handlers/handler.ts'
 import { apiHandlers } from '../handlers/table.ts'
 import { EventLimiter } from '../io/event-limiter.ts'
+import { TaskScope } from '../io/task-scope.ts'
 import { WaitList } from '../io/waiting.ts'
 import type { Connection, ListeningPort, Timer } from '../io/world.ts'
 import type { BrokerAuthentication } from '../security/authentication/broker-authentication.ts'
 import type { ClientTls } from '../security/tls/client-tls.ts'
-import { ClientConnection, type ListenerContext } from './client-connection.ts'
+import { ClientConnection, type ListenerContext, lingerMsMin } from './client-connection.ts'
 import {
   type AddressOverrides,
   ConnectionCounts,
@@ -181,6 +182,13 @@ export class Server {
   get connections(): number {
     return this.#counts.accepted
   }
+  /** Whether a Kafka client has recently sent a request or received a response. */
+  get hasActiveClients(): boolean {
+    const nowMs = this.#context.clock.monotonic()
+    for (const [connection, arrival] of this.#connections)
+      if (arrival === 'accepted' && connection.isActive(nowMs)) return true
+    return false
+  }
   /** The requests so far, by API. */
   get requests(): readonly ApiMetrics[] {
     return this.#context.metrics.all
@@ -206,9 +214,9 @@ export class Server {
   }
 
   /**
-   * Stops accepting connections and closes each open one when its requests in progress are complete. Fetches
-   * that wait get a response with the records that are available. Connections that are still open after `graceMs` are
-   * destroyed.
+   * Stops accepting connections and closes each open one when the responses to its requests in progress are
+   * delivered. Fetches that wait get a response with the records that are available. Connections that are still open
+   * after `graceMs` are destroyed.
    */
   async close(graceMs: number): Promise<void> {
     this.#isClosing = true
@@ -217,13 +225,18 @@ export class Server {
     this.#waiting.closeAll()
     for (const tls of this.#tls.values()) tls.closeAll()
     this.#connectionRate.closeAll()
-    for (const connection of this.#connections.keys()) connection.finish()
+    for (const connection of this.#connections.keys()) connection.finishForStop()
     if (this.#connections.size > 0) {
-      const timer = this.#context.clock.setTimer(graceMs, () => {
+      const { clock } = this.#context
+      const scope = new TaskScope(clock)
+      scope.every(lingerMsMin / 2, () => {
+        for (const connection of this.#connections.keys()) connection.closeIfDelivered(clock.monotonic())
+      })
+      scope.setTimer(graceMs, () => {
         for (const connection of this.#connections.keys()) connection.destroy()
       })
       await this.#whenEmpty.wait()
-      timer.cancel()
+      scope.cancel()
     }
     this.#timer?.cancel()
   }
