@@ -437,7 +437,8 @@ public class ProductionLoad {
       int records = acknowledgements.size();
       until("every group has every record", 5, () -> endToEnd.size() == records * groups.size());
       return Map.of("operations", records, "seconds", secondsSince(startNanos), "acknowledgementP99", quantileMs(acknowledgements, 0.99),
-          "p50", quantileMs(endToEnd, 0.5), "p99", quantileMs(endToEnd, 0.99), "p999", quantileMs(endToEnd, 0.999));
+          "p50", quantileMs(endToEnd, 0.5), "p99", quantileMs(endToEnd, 0.99), "p999", quantileMs(endToEnd, 0.999),
+          "over100Ms", endToEnd.stream().filter(nanos -> nanos > 100_000_000).count());
     }
 
     void check() {

@@ -18,6 +18,8 @@ interface TrafficReport extends Report {
   readonly p99: number
   readonly p999: number
   readonly acknowledgementP99: number
+  /** The number of deliveries that took longer than 100 ms. */
+  readonly over100Ms: number
 }
 
 interface Day extends Context {
@@ -85,7 +87,12 @@ async function compaction(day: Day): Promise<Sample> {
 async function duringRestarts(day: Day, event: () => Promise<void>) {
   const cpuSeconds = meterBrokers(day.cluster)
   const report = await during(day, event)
-  const sample = { 'duration, ms': report.eventMs, 'CPU s': cpuSeconds(), ...latenciesOf(report) }
+  const sample = {
+    'duration, ms': report.eventMs,
+    'CPU s': cpuSeconds(),
+    ...latenciesOf(report),
+    'deliveries over 0.1 s': report.over100Ms,
+  }
   await restoreLeaders(day.admin)
   return sample
 }
