@@ -188,8 +188,9 @@ const loopWindowMs = 60_000
  * because other programs use the cache, too.
  */
 const pageCacheBytesMax = 1024 * 1024 * 1024
-/** The share of the shutdown timeout that transferring leadership may take. */
-const handOverShare = 0.5
+/** The shares of the remaining shutdown timeout that HTTP requests may take, and then the transfers of leadership. */
+const httpDrainShare = 0.5
+const handOverShare = 0.75
 
 /**
  * Starts one broker. Resolves when the broker has joined its cluster and serves every partition of which it
@@ -461,18 +462,26 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
     reportPeerLimits(settings, onEvent)
     broker.membership.hostReadiness.start({ isSupervised: context.host !== undefined })
     if (options.checksClusterSize === true) broker.membership.checkSize()
+    // A broker that can no longer do its work must not pace its stop.
+    let isImpaired = false
+    void Promise.race([failed, outdated]).then(() => (isImpaired = true))
     const stop = once(async () => {
       health.stop()
       reports.close()
       tls.close()
       loop?.stop()
       const graceMs = settings.get('controlled.shutdown.timeout.ms')
-      await http?.drain(graceMs * handOverShare)
-      await broker.transferAllLeadership(graceMs * handOverShare)
+      const endMs = world.clock.monotonic() + graceMs
+      const leftMs = (): number => Math.max(0, endMs - world.clock.monotonic())
+      await http?.drain(graceMs * httpDrainShare)
+      await broker.membership.transferAllLeadership(
+        leftMs() * handOverShare,
+        () => !isImpaired && server.hasActiveClients,
+      )
       await schemas.close()
       workers.close()
       authentication.close()
-      await Promise.all([server.close(graceMs), broker.releaseWaiting()])
+      await Promise.all([server.close(leftMs()), broker.releaseWaiting()])
       await close()
     })
     const address = http?.address ?? null

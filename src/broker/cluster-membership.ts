@@ -342,13 +342,13 @@ export class ClusterMembership {
     await this.commands.execute({ type: 'drainBroker', id, isDraining })
   }
 
-  /** Transfers every leadership that another broker can take. Resolves when that is done, or after `timeoutMs`. */
-  async transferAllLeadership(timeoutMs: number): Promise<void> {
+  /** Announces the stop, and transfers every leadership that another broker can take. See `LeadershipTransfers`. */
+  async transferAllLeadership(timeoutMs: number, hasActiveClients: () => boolean): Promise<void> {
     this.readiness.close()
     this.balancer.close()
     await this.peers.announceStop()
     this.conditions.beginStop()
-    await this.leadership.transferAllLeadership(timeoutMs)
+    await this.leadership.transferAllLeadership(timeoutMs, hasActiveClients)
   }
 
   /** Starts no more work. The connections stay open until `close`, because work in progress may need them. */

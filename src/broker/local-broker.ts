@@ -659,11 +659,6 @@ export class LocalBroker implements Broker {
     this.#options.onEvent(event)
   }
 
-  /** Transfers every leadership that another broker can take. Clients are still served, and told the new leaders. */
-  async transferAllLeadership(timeoutMs: number): Promise<void> {
-    await this.membership.transferAllLeadership(timeoutMs)
-  }
-
   /**
    * Responds to the requests that wait for other clients, such as fetches and group joins, once everything decided
    * before is committed. To be called when no more requests are started.

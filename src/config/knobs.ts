@@ -73,6 +73,9 @@ export const defaultKnobs = {
   /** Appends sent to one follower of one partition and not yet on its disk. */
   appendsInFlightMax: 64,
 
+  /** The longest time over which a stopping broker with active clients spreads its transfers; 0 does not pace a stop. */
+  stopSpreadMs: 2500,
+
   /** How long a connection to another broker may take until both sides have identified themselves. */
   peerConnectTimeoutMs: 3000,
   /** Silence after which a connection between brokers is closed; the same on all brokers. */

@@ -28,6 +28,9 @@ const degradedRetryMs = exponentialBackoff(retryMsMax, 60_000)
 /** How long a leader with a hung disk keeps sending what it can. Records with acks=1 that it has not sent are then lost. */
 const hangPatienceMs = 1500
 
+/** An election that has no result this long after its transfer began has probably failed. */
+const successionMs = 1000
+
 const isResignation = (reason: Transfer['reason']): boolean => reason === 'stalled' || reason === 'hung'
 
 /** The transfers that a leader has started in one epoch. While it still leads, none of them has succeeded. */
@@ -47,6 +50,8 @@ export class HandOver implements TurnWatcher, QueuedLeader {
   #offer: LeadershipOffer | null = null
   #attempts: Attempts | null = null
   #pinnedEpoch = -1
+  /** The latest transfer that was not a resignation. */
+  #latest: { readonly epoch: number; readonly sinceMs: number } | null = null
 
   constructor(context: MemberContext, changes: VoterChanges, slow: SlowLeaderSettings | null) {
     this.#context = context
@@ -56,6 +61,13 @@ export class HandOver implements TurnWatcher, QueuedLeader {
 
   get isTransferring(): boolean {
     return this.#context.raft.leader?.acceptsProposals === false
+  }
+
+  /** The epoch whose leadership this replica has just transferred; null otherwise. The successor may not serve yet. */
+  get transferredEpoch(): number | null {
+    const { raft, host } = this.#context
+    if (this.#latest === null || raft.role === 'leader') return null
+    return host.nowMs() - this.#latest.sinceMs < successionMs ? this.#latest.epoch : null
   }
 
   get #isStalled(): boolean {
@@ -202,6 +214,7 @@ export class HandOver implements TurnWatcher, QueuedLeader {
       if (raft.leader?.voterChange === 'waiting' && isLeaving(host.conditionOf(brokerOf(raft.id))))
         this.#voterChanges.cancel()
       if (raft.leader?.voterChange !== 'none') return false
+      this.#latest = { epoch: raft.epoch, sinceMs: nowMs }
       context.step({ type: 'transferLeadership', to, nowMs })
     }
     const byBroker = this.#attempts?.byBroker ?? new Map<number, number>()

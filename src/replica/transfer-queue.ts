@@ -27,6 +27,9 @@ export class TransferQueue {
   /** The transfers of the latest series, by target broker. */
   readonly #received = new Map<number, number>()
   #seriesEndMs = -Infinity
+  /** The pause between the starts of two transfers, and when the next may start. See `space`. */
+  #gapMs = 0
+  #nextStartMs = -Infinity
   #isPolling = false
 
   constructor(clock: Pick<Clock, 'monotonic' | 'setTimer'>) {
@@ -39,6 +42,15 @@ export class TransferQueue {
     if (this.#scope.isCancelled) return
     this.#waiting.add(leader)
     this.#startNext()
+  }
+
+  /**
+   * Starts one transfer every `gapMs` from now on; with 0, as many as may be in flight. A late start does not postpone
+   * the following ones, so a series ends on time even if the gap is shorter than a timer can be.
+   */
+  space(gapMs: number): void {
+    this.#gapMs = gapMs
+    this.#nextStartMs = this.#clock.monotonic()
   }
 
   /** How many partitions the current series of transfers has given to `broker`. */
@@ -58,12 +70,15 @@ export class TransferQueue {
   }
 
   #startNext(): void {
+    const nowMs = this.#clock.monotonic()
     for (const leader of this.#waiting) {
-      if (this.#inFlight.size >= transfersInFlightMax) break
+      if (this.#inFlight.size >= transfersInFlightMax || nowMs < this.#nextStartMs) break
       this.#waiting.delete(leader)
-      if (leader.startTransfer()) this.#inFlight.set(leader, this.#clock.monotonic())
+      if (!leader.startTransfer()) continue
+      this.#inFlight.set(leader, this.#clock.monotonic())
+      this.#nextStartMs += this.#gapMs
     }
-    if (this.#isPolling || this.#inFlight.size === 0) return
+    if (this.#isPolling || this.#inFlight.size + this.#waiting.size === 0) return
     this.#isPolling = true
     this.#scope.setTimer(pollMs, () => this.#poll())
   }

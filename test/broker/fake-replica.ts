@@ -174,7 +174,13 @@ export class FakeReplica implements Replica {
   }
   stepDown(): void {}
   campaign(): void {}
-  readonly handOver = { review: () => null, leaveFor: () => false, pin() {}, unpin() {} }
+  readonly handOver = {
+    review: () => null,
+    leaveFor: () => false,
+    pin() {},
+    unpin() {},
+    transferredEpoch: null,
+  }
   transferLeadership(): void {}
   replicationStatus(): readonly ReplicaStatus[] {
     return []

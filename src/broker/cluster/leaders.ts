@@ -18,7 +18,7 @@ export interface PartitionLeader {
   readonly isr: readonly number[]
 }
 
-/** A pending call of `whenLed` or `whenElected`. */
+/** A pending call of `whenLed`, `whenElected` or `whenLedAfter`. */
 interface Waiter {
   readonly topicId: string
   readonly isLed: () => boolean
@@ -81,6 +81,17 @@ export class Leaders {
     const before = this.of(topicId, index)
     const isLed = () => this.of(topicId, index) !== before && this.leaderOf(topicId, index) !== undefined
     await this.#when(topicId, isLed, timeoutMs)
+  }
+
+  /** Whether a leader of an epoch after `epoch` is known. */
+  isLedAfter(topicId: string, index: number, epoch: number): boolean {
+    const leader = this.of(topicId, index)
+    return leader !== undefined && leader.leaderId >= 0 && leader.epoch > epoch
+  }
+
+  /** Like `whenLed`, but waits until `isLedAfter` holds. */
+  async whenLedAfter(topicId: string, index: number, epoch: number, timeoutMs: number): Promise<void> {
+    await this.#when(topicId, () => this.isLedAfter(topicId, index, epoch), timeoutMs)
   }
 
   async #when(topicId: string, isLed: () => boolean, timeoutMs: number): Promise<void> {

@@ -25,7 +25,7 @@ export interface LeadershipTransfersOptions {
   readonly leaders: Pick<Leaders, 'leaderOf'>
   /** The replica of the metadata log, whose leader is the active controller. */
   readonly clusterReplica: Replica
-  readonly host: Pick<ReplicaHost, 'conditionOf'>
+  readonly host: Pick<ReplicaHost, 'conditionOf' | 'transfers'>
   readonly degradation: Pick<DegradationMonitor, 'refresh'>
   readonly calls: Pick<PeerCalls, 'serve' | 'call'>
   readonly onEvent: (event: BrokerEvent) => void
@@ -39,6 +39,10 @@ const pollMs = 10
  * during a transfer.
  */
 const repeatMs = 3000
+/** The longest pause between the transfers of a stop, which is enough for the clients of one partition to move. */
+const stopGapMsMax = 200
+/** How long a stopping broker still tells clients the new leaders after its last transfer. */
+const redirectMs = 500
 
 export class LeadershipTransfers {
   readonly #options: LeadershipTransfersOptions
@@ -138,14 +142,37 @@ export class LeadershipTransfers {
     throw new Refused('ELIGIBLE_LEADERS_NOT_AVAILABLE', reason)
   }
 
-  /** Resolves when this broker, which is stopping, leads nothing that another can take, or after `timeoutMs`. */
-  async transferAllLeadership(timeoutMs: number): Promise<void> {
-    const { clock } = this.#options
-    const endMs = clock.monotonic() + timeoutMs
-    this.#reviewAll()
+  /**
+   * Resolves when this broker, which is stopping, leads nothing that another can take, or after `timeoutMs`.
+   *
+   * While clients are active, the transfers are spread over at most half of that time, so that the clients do not all
+   * connect and log in to the successors at once. The gaps shrink with the number of partitions.
+   */
+  async transferAllLeadership(timeoutMs: number, hasActiveClients: () => boolean): Promise<void> {
+    const { clock, settings, host } = this.#options
+    const startMs = clock.monotonic()
+    const waitUntil = (endMs: number, isDone: () => boolean) =>
+      this.#scope.retry(pollMs, () => clock.monotonic() >= endMs || isDone())
     const isPending = ({ isReady, handOver }: Replica): boolean => isReady && handOver.review() !== null
-    await this.#scope.retry(pollMs, () => clock.monotonic() >= endMs || !this.#replicas().some(isPending))
-    const kept = this.#replicas().filter((replica) => replica.isReady && replica.voters.length > 1).length
+    const isHandedOver = (): boolean => !this.#replicas().some(isPending)
+    const spreadMs = Math.min(settings.knobs.stopSpreadMs, timeoutMs / 2)
+    const led = this.#led()
+    const isPaced = spreadMs > 0 && led.length > 0 && hasActiveClients()
+    if (isPaced) host.transfers.space(Math.min(stopGapMsMax, spreadMs / led.length))
+    this.#reviewAll()
+    if (isPaced) {
+      await waitUntil(startMs + spreadMs, () => !hasActiveClients() || isHandedOver())
+      host.transfers.space(0)
+    }
+    await waitUntil(startMs + timeoutMs, isHandedOver)
+    // There is nobody to send the clients to when the whole cluster stops.
+    const hasSuccessor = (): boolean =>
+      led.some(({ isReady, voters }) => !isReady && voters.some((id) => host.conditionOf(id) !== 'stopping'))
+    if (isPaced) {
+      const endMs = Math.min(clock.monotonic() + redirectMs, startMs + timeoutMs)
+      await waitUntil(endMs, () => !hasActiveClients() || !hasSuccessor())
+    }
+    const kept = this.#led().length
     if (kept === 0) return
     this.#options.onEvent({
       level: 'info',
@@ -159,6 +186,11 @@ export class LeadershipTransfers {
   #replicas(): Replica[] {
     const { partitions, clusterReplica } = this.#options
     return [...[...partitions.all()].map(({ replica }) => replica), clusterReplica]
+  }
+
+  /** The replicas that this broker leads, and that have other voters. */
+  #led(): Replica[] {
+    return this.#replicas().filter(({ isReady, voters }) => isReady && voters.length > 1)
   }
 
   #reviewAll(): void {

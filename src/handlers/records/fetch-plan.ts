@@ -1,6 +1,7 @@
 /** Tracks how much there is to read for one Fetch request, and waits for more. */
 
 import type { ErrorName } from '../../base/error-codes.ts'
+import type { PartitionId } from '../../broker/cluster/peer-calls.ts'
 import type {
   ActiveFetch,
   FetchSession,
@@ -47,6 +48,16 @@ export class FetchPlan implements ActiveFetch {
   /** The sum of the bytes available in all partitions, each capped at its own limit. */
   get availableBytes(): number {
     return this.#availableBytes
+  }
+
+  /** The partitions for which the client is to be sent to another broker. */
+  get misdirected(): PartitionId[] {
+    if (!this.#isUrgent) return []
+    return [...this.#statuses].flatMap(([{ requested }, { topic, error }]) =>
+      topic !== null && (error === 'NOT_LEADER_OR_FOLLOWER' || error === 'FENCED_LEADER_EPOCH')
+        ? { topicId: topic.id, index: requested.partition }
+        : [],
+    )
   }
 
   /**

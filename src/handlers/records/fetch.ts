@@ -16,6 +16,7 @@ import { handler, type NoResponse, noResponse, type RequestContext } from '../ha
 import { fetchAccess } from './access.ts'
 import { FetchPlan } from './fetch-plan.ts'
 import { type FetchedTopics, FetchResponse } from './fetch-response.ts'
+import { untilSuccessorsServe } from './leader-hints.ts'
 
 type Request = RequestOf<typeof Fetch>
 type Response = ResponseInput<typeof Fetch>
@@ -138,6 +139,12 @@ async function serve(
       if (isWanted && emptyMs < maxWaitMs && plan.availableBytes > 0 && !plan.isDue(minBytes))
         isWanted = await plan.wait(maxWaitMs - emptyMs, minBytes)
       if (!isWanted) return null
+    }
+    const succession = untilSuccessorsServe(context.broker, plan.misdirected)
+    if (succession !== null) {
+      await succession
+      if (session.isClosed) return null
+      plan.timePassed()
     }
     // Records that cannot be deferred wait in memory, so a response has only as many as may wait for one client.
     const heldMax = Math.min(limit, Math.max(minBytes, settings.knobs.connectionOutboundBytesMax))

@@ -3,6 +3,7 @@
  * @source KIP-951
  */
 import type { Broker } from '../../broker/broker.ts'
+import type { PartitionId } from '../../broker/cluster/peer-calls.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import type { RequestContext } from '../handler.ts'
 import { leaderOf } from '../partition-state.ts'
@@ -12,6 +13,29 @@ export interface NodeEndpoint {
   readonly host: string
   readonly port: number
   readonly rack: string | null
+}
+
+/** The longest that a response waits for the successors of this broker. */
+const successorWaitMs = 500
+
+/**
+ * Waits until the partitions that this broker has just transferred have leaders that serve, so that a refusal can name
+ * them. A client that gets no name backs off for far longer than the election takes. Only the response waits: the
+ * request has been refused already, so its order among others is not affected.
+ * @returns null if there is nothing to wait for
+ */
+export function untilSuccessorsServe(
+  broker: Broker,
+  refused: Iterable<PartitionId>,
+): Promise<unknown> | null {
+  const { leaders } = broker
+  const waits: Promise<void>[] = []
+  for (const { topicId, index } of refused) {
+    const epoch = broker.partition(topicId, index)?.replica.handOver.transferredEpoch ?? null
+    if (epoch !== null && !leaders.isLedAfter(topicId, index, epoch))
+      waits.push(leaders.whenLedAfter(topicId, index, epoch, successorWaitMs))
+  }
+  return waits.length === 0 ? null : Promise.all(waits)
 }
 
 /** The hints in one response, whose partitions share a list of addresses. */

@@ -17,7 +17,7 @@ import type { RequestOf } from '../../protocol/notation.ts'
 import { findTopic } from '../find-partition.ts'
 import { handler, type NoResponse, noResponse, type RequestContext } from '../handler.ts'
 import { produceAccess } from './access.ts'
-import { LeaderHints } from './leader-hints.ts'
+import { LeaderHints, untilSuccessorsServe } from './leader-hints.ts'
 import { ProducedBatch } from './produced-batch.ts'
 
 type Request = RequestOf<typeof Produce>
@@ -47,7 +47,15 @@ function produce(request: Request, context: RequestContext) {
       batches.push(new ProducedBatch(terms, topic, index, records?.[0] ?? nothing))
   }
   ProducedBatch.start(batches)
-  const respond = () => (acks === 0 ? noResponseTo(batches) : responseTo(request, batches, context))
+  const respond = () => {
+    if (acks === 0) return noResponseTo(batches)
+    const succession = batches.some(isMisdirected)
+      ? untilSuccessorsServe(broker, batches.filter(isMisdirected))
+      : null
+    return (
+      succession?.then(() => responseTo(request, batches, context)) ?? responseTo(request, batches, context)
+    )
+  }
   if (batches.every(({ state }) => state === 'done')) return respond()
   return untilDone(batches, broker.world.clock).then(respond)
 }

@@ -5,10 +5,16 @@ import { groupBy } from '../../base/maps.ts'
 import { ShareAcknowledge, shareSessionEpoch } from '../../protocol/apis/share-acknowledge.ts'
 import type { ResponseInput } from '../../protocol/notation.ts'
 import { handler } from '../handler.ts'
-import { LeaderHints } from '../records/leader-hints.ts'
+import { LeaderHints, untilSuccessorsServe } from '../records/leader-hints.ts'
 import { catchRefused, type ErrorFields, noError } from '../request-parts.ts'
 import { shareAcknowledgeAccess } from './access.ts'
-import { acknowledgeAll, leaderHint, requestedPartitions, sessionKeyOf } from './share-request.ts'
+import {
+  acknowledgeAll,
+  isMisdirected,
+  leaderHint,
+  requestedPartitions,
+  sessionKeyOf,
+} from './share-request.ts'
 
 const refuse = (error: ErrorFields) => ({ ...error, responses: [] })
 
@@ -27,8 +33,11 @@ export const shareAcknowledgeHandler = handler(
       if (!isLast) session.advance(request.shareSessionEpoch)
       const confirm = acknowledgeAll(requested, member, request.isRenewAck, context)
       if (isLast) shareGroups.closeSession(session, 'closed')
+      const confirmed = await confirm()
+      const misdirected = confirmed.filter(({ error }) => isMisdirected(error.errorCode))
+      await untilSuccessorsServe(context.broker, misdirected)
       const hints = new LeaderHints(context)
-      const responses = [...groupBy(await confirm(), ({ topicId }) => topicId)].map(([topicId, results]) => ({
+      const responses = [...groupBy(confirmed, ({ topicId }) => topicId)].map(([topicId, results]) => ({
         topicId,
         partitions: results.map((result) => ({
           partitionIndex: result.index,

@@ -7,7 +7,7 @@ import type { DeliveryRange } from '../../machines/share-state/state.ts'
 import type { RequestContext } from '../handler.ts'
 import { LeaderHints } from '../records/leader-hints.ts'
 import { type ErrorFields, errorFields, noError } from '../request-parts.ts'
-import { leaderHint } from './share-request.ts'
+import { isMisdirected, leaderHint } from './share-request.ts'
 
 interface Row extends PartitionId {
   fetchError: ErrorFields
@@ -38,6 +38,12 @@ export class ShareFetchResults {
 
   failed(id: PartitionId, refused: Refused): void {
     this.#row(id).fetchError = errorFields(refused)
+  }
+
+  get misdirected(): PartitionId[] {
+    return [...this.#rows.values()].filter(({ fetchError, acknowledgeError }) =>
+      isMisdirected(fetchError.errorCode, acknowledgeError.errorCode),
+    )
   }
 
   response(context: RequestContext) {

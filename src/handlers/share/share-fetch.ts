@@ -12,6 +12,7 @@ import { shareSessionEpoch } from '../../protocol/apis/share-acknowledge.ts'
 import { ShareFetch, shareAcquireMode } from '../../protocol/apis/share-fetch.ts'
 import type { RequestOf, ResponseInput } from '../../protocol/notation.ts'
 import { handler, type NoResponse, noResponse, type RequestContext } from '../handler.ts'
+import { untilSuccessorsServe } from '../records/leader-hints.ts'
 import { catchRefused, type ErrorFields, noError } from '../request-parts.ts'
 import { shareFetchAccess } from './access.ts'
 import { ShareFetchPlan } from './share-fetch-plan.ts'
@@ -79,6 +80,7 @@ async function shareFetch(request: Request, context: RequestContext): Promise<Re
   }
   for (const result of await confirm()) results.acknowledged(result, result.error)
   if (!isConnected) return noResponse
+  await untilSuccessorsServe(context.broker, results.misdirected)
   const { recordLockDurationMs, deliveryCountLimit, backoff, deadLetter } = shareGroups.configOf(
     member.groupId,
   )

@@ -146,8 +146,13 @@ function failed({ topicId, index }: PartitionId, error: unknown): AcknowledgeRes
   return { topicId, index, error: errorFields(error), written: null }
 }
 
+/** Whether one of a partition's errors sends the client to another broker. */
+export function isMisdirected(...codes: number[]): boolean {
+  return codes.includes(errorCode('NOT_LEADER_OR_FOLLOWER'))
+}
+
 /** The value of `currentLeader` for a partition with these errors. */
 export function leaderHint(hints: LeaderHints, { topicId, index }: PartitionId, ...codes: number[]) {
-  if (!codes.includes(errorCode('NOT_LEADER_OR_FOLLOWER'))) return undefined
+  if (!isMisdirected(...codes)) return undefined
   return hints.of({ id: topicId }, index) ?? { leaderId: -1, leaderEpoch: -1 }
 }

@@ -190,6 +190,8 @@ export function brokerSettings(options: ClusterOptions, knobs: Partial<Knobs> = 
     // A broker that is not there refuses a connection at once, so trying again costs little.
     peerBackoffMs: 2,
     peerBackoffMaxMs: 100,
+    // A test gains more from a quick stop than from low latencies during it.
+    stopSpreadMs: 0,
     ...(isInMemory && { walRecordBytesMax: 0, threadPoolWriteBytesMin: Infinity }),
     ...knobs,
   })

@@ -1,0 +1,155 @@
+// @slow
+/** A broker that stops paces its transfers while clients are active, and tells them its successors. */
+import t from 'tap'
+import { errorCode, errorName } from '../../../src/base/error-codes.ts'
+import { Fetch } from '../../../src/protocol/apis/fetch.ts'
+import { FindCoordinator } from '../../../src/protocol/apis/find-coordinator.ts'
+import { Produce } from '../../../src/protocol/apis/produce.ts'
+import { ShareGroupHeartbeat } from '../../../src/protocol/apis/share-group-heartbeat.ts'
+import type { RequestInput } from '../../../src/protocol/notation.ts'
+import { batchOf } from '../../handlers/fixture.ts'
+import { Member } from '../../handlers/share/member.ts'
+import { SimulatedCluster } from '../../support/simulated-cluster.ts'
+import { connectTo, keepBusy, startWithTopic, stopMs, topic } from './stopping-cluster.ts'
+
+t.test('with active clients, the transfers are spread over time', (t) =>
+  SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+    const { led } = await startWithTopic(cluster, 30)
+    await keepBusy(cluster, 1)
+    const transfers = () => cluster.eventsOf(1, 'replica.leader.transfer').length
+    const before = transfers()
+    const stopped = stopMs(cluster, 1)
+    await cluster.pass(900)
+    t.equal(transfers() - before, 5, 'one in 200 ms')
+    const ms = await stopped
+    t.ok(ms > 2000 && ms < 3200, `${led.length} partitions in ${ms} ms`)
+    t.same(cluster.eventsOf(1, 'leadership.kept'), [])
+  }),
+)
+
+t.test('a stop is not paced where that helps nobody', async (t) => {
+  const cases: Record<string, (cluster: SimulatedCluster) => Promise<number>> = {
+    'no client': (cluster) => stopMs(cluster, 1),
+    'an idle client that never closes': async (cluster) => {
+      const client = await connectTo(cluster, 1)
+      await client.metadata([])
+      client.frames.pause()
+      await cluster.pass(1000)
+      return await stopMs(cluster, 1)
+    },
+    'the whole cluster stops': async (cluster) => {
+      for (const id of cluster.ids) await keepBusy(cluster, id)
+      return await stopMs(cluster)
+    },
+  }
+  for (const [name, stop] of Object.entries(cases))
+    await SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+      await startWithTopic(cluster, 30)
+      const ms = await stop(cluster)
+      t.ok(ms < 400, `${name}: ${ms} ms`)
+    })
+  await SimulatedCluster.run({ brokers: 1 }, async (cluster) => {
+    await cluster.start()
+    await cluster.createTopic(topic, 1)
+    await keepBusy(cluster, 1)
+    const ms = await stopMs(cluster)
+    t.ok(ms < 100, `a single broker: ${ms} ms`)
+  })
+})
+
+async function createShareGroup(cluster: SimulatedCluster, groupId: string): Promise<void> {
+  await cluster.until(async () => {
+    const any = await connectTo(cluster, 2)
+    const [found] = (await any.ask(FindCoordinator, { keyType: 0, coordinatorKeys: [groupId] })).coordinators
+    if (found?.errorCode !== 0) return false
+    const coordinator = await connectTo(cluster, found.nodeId)
+    const join = { groupId, memberId: 'founder', memberEpoch: 0, rackId: null, subscribedTopicNames: [topic] }
+    return (await coordinator.ask(ShareGroupHeartbeat, join)).errorCode === 0
+  })
+}
+
+t.test('the first refusal names the successor, which serves at once', (t) =>
+  SimulatedCluster.run(
+    { brokers: 3, settings: { stopSpreadMs: 100, 'offsets.topic.num.partitions': 1 } },
+    async (cluster) => {
+      const { topicId, led } = await startWithTopic(cluster, 9)
+      await createShareGroup(cluster, 'g')
+      const produce = async (id: number, index: number) => {
+        const client = await connectTo(cluster, id)
+        const topicData = [{ name: topic, partitionData: [{ index, records: [batchOf(['x'])] }] }]
+        return async () =>
+          (await client.ask(Produce, { acks: -1, timeoutMs: 30_000, topicData }, 10)).responses[0]
+            ?.partitionResponses[0]
+      }
+      const fetch = async (id: number, partition: number) => {
+        const client = await connectTo(cluster, id)
+        const [described] = (await client.metadata([topic])).topics
+        const currentLeaderEpoch = described?.partitions[partition]?.leaderEpoch ?? -1
+        const partitions = [{ partition, currentLeaderEpoch, fetchOffset: 0, partitionMaxBytes: 1 }]
+        const request = {
+          maxWaitMs: 0,
+          minBytes: 1,
+          topics: [{ topicId, partitions }],
+          forgottenTopicsData: [],
+        }
+        return async () =>
+          (await client.ask(Fetch, request as RequestInput<typeof Fetch>, 16)).responses[0]?.partitions[0]
+      }
+      const shareFetch = async (id: number, index: number) => {
+        const member = new Member(
+          await connectTo(cluster, id),
+          { groupId: 'g', memberId: `m${index}` },
+          topicId,
+        )
+        member.partitions = [index]
+        return async () => {
+          await member.fetch({ maxWaitMs: 0 })
+          return member.response?.responses[0]?.partitions[0]
+        }
+      }
+      const follow = async (open: typeof produce | typeof fetch | typeof shareFetch, index: number) => {
+        const ask = await open(1, index)
+        let row = await ask()
+        // A batch that is uncommitted when the leader steps down has an unknown outcome, which is no refusal.
+        const servedCodes = [0, errorCode('REQUEST_TIMED_OUT')]
+        while (row === undefined || servedCodes.includes(row.errorCode)) row = await ask()
+        const successor = row.currentLeader.leaderId
+        t.ok([2, 3].includes(successor), `${open.name}: ${errorName(row.errorCode)} names ${successor}`)
+        t.equal((await (await open(successor, index))())?.errorCode ?? 0, 0)
+      }
+      const followers = led.flatMap((index) =>
+        [produce, fetch, shareFetch].map((open) => follow(open, index)),
+      )
+      await cluster.pass(20)
+      await Promise.all([cluster.stop(1), ...followers])
+      t.equal(followers.length, 9)
+    },
+  ),
+)
+
+t.test('a rolling restart neither reorders nor duplicates the batches of an idempotent producer', (t) =>
+  SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+    await startWithTopic(cluster, 3)
+    const sends: Promise<{ offset: number | bigint }>[] = []
+    await cluster.withClient(async (client) => {
+      const producer = client.producer()
+      let isOver = false
+      const restart = async (): Promise<void> => {
+        for (const id of cluster.ids) {
+          await cluster.stop(id)
+          await cluster.start(id)
+          await cluster.untilInSync()
+        }
+        isOver = true
+      }
+      const restarted = restart()
+      for (; !isOver; await cluster.pass(3))
+        sends.push(producer.send({ topic, partition: 0, value: String(sends.length) }))
+      await Promise.all([restarted, ...sends])
+    })
+    t.strictSame(
+      await cluster.consume(topic),
+      sends.map((_, at) => `${at} ${at}`),
+    )
+  }),
+)
