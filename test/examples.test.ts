@@ -1,5 +1,4 @@
 // @slow runs each example in a process of its own
-// @release
 /** Runs the programs in examples/ as their README says, against the built package. */
 import { execFile } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'

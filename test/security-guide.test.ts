@@ -1,5 +1,4 @@
 // @slow runs three brokers and a dozen commands as processes
-// @release
 /** Runs the first section of docs/security.md in one shell, with free ports, and compares its output with the page. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

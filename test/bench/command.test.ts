@@ -1,5 +1,4 @@
 // @slow starts the command a dozen times
-// @release
 /** The arguments of `npm run bench`. */
 import { join } from 'node:path'
 import t from 'tap'

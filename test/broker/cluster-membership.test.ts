@@ -1,5 +1,4 @@
 // @slow waits for real elections and timeouts
-// @release
 /** Brokers join a cluster, lead partitions, stop and leave for good, while clients work. */
 import t from 'tap'
 import { RealTimeCluster } from '../support/real-time-cluster.ts'

@@ -1,5 +1,4 @@
 // @slow takes half a minute
-// @release
 /**
  * Transactions write to topics with each cleanup policy while two cluster events overlap. Afterwards every replica
  * must serve the committed state.

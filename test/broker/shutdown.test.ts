@@ -1,5 +1,4 @@
 // @slow runs brokers or commands in processes of their own
-// @release
 /**
  * A broker that stops answers all requests and loses no acknowledged record; a second process cannot take its
  * directory or port.

@@ -1,5 +1,4 @@
 // @slow fills the heap of a real process
-// @release
 
 import t from 'tap'
 import { nodeWorld } from '../../src/io/node-world.ts'

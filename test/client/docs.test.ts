@@ -1,5 +1,4 @@
 // @slow compiles and starts each example
-// @release
 /** The examples of docs/client.md, docs/queues.md and the Avro section of docs/registry.md compile and run. */
 import { execFile } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

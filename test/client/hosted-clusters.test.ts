@@ -1,5 +1,4 @@
 // @slow runs three simulations
-// @release
 /** What hosted clusters, their load balancers and older brokers do differently. */
 import { Socket } from 'node:net'
 import t, { type Test } from 'tap'

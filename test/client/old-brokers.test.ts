@@ -1,5 +1,4 @@
 // @slow runs a broker, and groups that rebalance
-// @release
 /** The client against a broker that offers only the APIs and versions of an old release of Kafka. */
 import t from 'tap'
 import { nodeTransport, type Stream, type Transport } from '../../client/base/transport.ts'

@@ -1,5 +1,4 @@
 // @slow starts a broker two hundred times
-// @release
 /** A value that is accepted has to work: the lowest and the highest of each of Kafka's numeric settings. */
 import t from 'tap'
 import type { Row } from '../../src/config/row.ts'

@@ -1,5 +1,4 @@
 // @slow runs commands as processes
-// @release
 /** The shell examples of docs/http.md and docs/registry.md print what their pages say. */
 import { readFileSync } from 'node:fs'
 import t from 'tap'

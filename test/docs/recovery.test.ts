@@ -1,5 +1,4 @@
 // @slow runs clusters and commands in processes
-// @release
 /** Brings about each symptom in the table of docs/recovery.md, and runs the commands of its row. */
 import assert from 'node:assert'
 import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'

@@ -1,5 +1,4 @@
 // @slow runs about thirty commands as processes
-// @release
 import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { startCluster } from '../../src/testkit/embedded/embedded.ts'

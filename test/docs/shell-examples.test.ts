@@ -1,5 +1,4 @@
 // @slow runs commands as processes
-// @release
 /** The short shell examples of several pages. readme.test.ts runs the README's program. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import t, { type Test } from 'tap'

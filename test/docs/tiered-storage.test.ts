@@ -1,5 +1,4 @@
 // @slow runs the executable
-// @release
 import { readFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import t from 'tap'

@@ -1,5 +1,4 @@
 // @slow runs three brokers and a dozen commands as processes
-// @release
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'

@@ -1,5 +1,4 @@
 // @slow loads the broker anew in a thread for each target
-// @release
 /** A few fixed cases of each target. `npm run fuzz` tries new ones. */
 import t from 'tap'
 import { testSeed } from '../support/seed.ts'

@@ -1,5 +1,4 @@
 // @slow sends hundreds of requests of many megabytes to a real process
-// @release
 /** A broker with 1 GiB survives the largest request that it accepts, for every list of every API. */
 import t from 'tap'
 import { Reader } from '../../src/base/bytes.ts'

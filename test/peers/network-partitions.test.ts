@@ -1,5 +1,4 @@
 // @slow simulates every combination of lost links for eight seconds
-// @release
 /**
  * Over real connections, a link that is cut in one direction stalls both, until the connection is given up.
  * Without connections: test/replica/network-partitions.test.ts.

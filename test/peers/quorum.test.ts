@@ -1,5 +1,4 @@
 // @slow measures real time
-// @release
 /**
  * A quorum of three brokers that are connected by PeerNetwork, on a simulated network and on real sockets.
  */

@@ -1,5 +1,4 @@
 // @slow explores schedules for seven seconds
-// @release
 /**
  * R-31: all short histories of a quorum whose voters change. LOGRAFT_STEPS=3 tries longer ones; 4 takes an
  * hour of one core.

@@ -1,5 +1,4 @@
 // @slow starts brokers in processes of their own
-// @release
 /** A broker without the settings of tiered storage loads none of its code. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,5 +1,4 @@
 // @slow a dozen simulated clusters
-// @release
 /** Every kind of reader, across the boundary between the object store and the local log. */
 import t from 'tap'
 import { errorName } from '../../src/base/error-codes.ts'

@@ -1,5 +1,4 @@
 // @slow simulates for ten seconds
-// @release
 /**
  * Partial network partitions: links that fail in one direction, or between some members only (R-06, the
  * Cloudflare outage of 2020-11-02). The quorum continues whenever one member can exchange messages with a

@@ -1,5 +1,4 @@
 // @slow simulates for ten seconds
-// @release
 /** A leader whose disk has become very slow hands over. */
 import t from 'tap'
 import { Refused } from '../../src/base/errors.ts'

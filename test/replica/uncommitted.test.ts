@@ -1,5 +1,4 @@
 // @slow simulates an outage for eight seconds
-// @release
 /** A leader accepts a bounded number of uncommitted bytes. */
 import t from 'tap'
 import { Refused } from '../../src/base/errors.ts'

@@ -1,5 +1,4 @@
 // @slow waits for real timeouts
-// @release
 /**
  * What a broker holds for slow clients and fast producers is bounded, and does not slow others down. On real
  * sockets.

@@ -1,6 +1,5 @@
 // @needs linux
 // @slow listens on several loopback addresses
-// @release
 /** For generated configurations, no address or user is reachable that Kafka would not expose with the same file. */
 import { writeFileSync } from 'node:fs'
 import { connect as connectPlain } from 'node:net'

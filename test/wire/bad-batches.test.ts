@@ -1,5 +1,4 @@
 // @slow expands compression bombs for ten seconds
-// @release
 /** Batches that must not get in, or must not do harm from where they lie. */
 import { gzipSync } from 'node:zlib'
 import t from 'tap'

@@ -1,5 +1,4 @@
 // @slow waits for real timeouts
-// @release
 /**
  * What no client should send. After each: that one connection got the error of the protocol or was closed with one log line, others
  * went on, the process lives, what was stored is there, byte for byte.

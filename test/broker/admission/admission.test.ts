@@ -1,5 +1,4 @@
 // @slow simulates many clusters, for more than five seconds
-// @release
 /** Brokers that return with an empty disk or an older copy, and brokers that know one address of their cluster. */
 import t from 'tap'
 import { clusterLog, SimulatedCluster } from '../../support/simulated-cluster.ts'

@@ -1,5 +1,4 @@
 // @slow simulates many clusters, for more than five seconds
-// @release
 /** Brokers that have started without their volumes, and snapshots between which brokers have restarted. */
 import t, { type Test } from 'tap'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'

@@ -1,5 +1,4 @@
 // @slow simulates many clusters, for more than five seconds
-// @release
 /** The partitions of a controller whose older copy is accepted, because the controllers have no majority without it. */
 import t, { type Test } from 'tap'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'

@@ -1,5 +1,4 @@
 // @slow plans for 20,000 partitions several times
-// @release
 /** Planning for 100 brokers and 20,000 partitions proceeds in small steps, between which the event loop can turn. */
 import t from 'tap'
 import { type BalancerView, type BrokerView, decide } from '../../../src/broker/balancer/policy.ts'

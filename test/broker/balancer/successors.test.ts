@@ -1,5 +1,4 @@
 // @slow simulates many clusters, for more than four seconds
-// @release
 /** Brokers find their cluster after the balancer has replaced the controllers that founded it. */
 import t from 'tap'
 import { whole } from '../../support/whole.ts'

@@ -1,5 +1,4 @@
 // @slow simulates nine brokers
-// @release
 /**
  * Features that span brokers which share no quorum, and whose connections are therefore quiet. Brokers 1 to 3 are the
  * controllers. A quiet connection is pinged once a minute, so each scenario must end much sooner.

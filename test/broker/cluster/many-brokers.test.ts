@@ -1,5 +1,4 @@
 // @slow simulates six brokers
-// @release
 /** What brokers know of each other when they share no quorum. Brokers 1 to 3 are the controllers. */
 import t from 'tap'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'

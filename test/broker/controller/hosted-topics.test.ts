@@ -1,5 +1,4 @@
 // @slow creates thousands of partitions
-// @release
 /** Topics are created and deleted while clients use them. */
 import t from 'tap'
 import { CreatePartitions } from '../../../src/protocol/apis/create-partitions.ts'

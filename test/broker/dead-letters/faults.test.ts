@@ -1,5 +1,4 @@
 // @slow minutes of virtual time on several brokers
-// @release
 /** Dead letters under failures of brokers, disks and the object store, and with the schema registry. */
 import t from 'tap'
 import { TieredCluster } from '../../remote/upload/fixture.ts'

@@ -1,5 +1,4 @@
 // @slow waits for the timeouts of refused clients
-// @release
 /** Tests that an operator can still free space on a full disk while clients flood the coordinators with new state. */
 import t from 'tap'
 import type { Client } from '../../../client/client.ts'

@@ -1,5 +1,4 @@
 // @slow starts about thirty clusters
-// @release
 /** Full disks in a cluster: who leads, what is sent, and how space is freed again. */
 import t from 'tap'
 import { uploadedEnd } from '../../../src/log/state/manifest.ts'

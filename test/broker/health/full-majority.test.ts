@@ -1,5 +1,4 @@
 // @slow starts about twenty clusters
-// @release
 /**
  * Tests partitions that cannot commit because their majority needs a replica whose disk is full (R-46). Checks what
  * consumers see, and that deleting records lets the partition commit again.

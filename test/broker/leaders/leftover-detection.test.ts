@@ -1,5 +1,4 @@
 // @slow takes more than five seconds
-// @release
 /** A leftover replica is found even if its broker has not restarted, and however long its log is. */
 import t from 'tap'
 import { hostOf } from '../../support/machine.ts'

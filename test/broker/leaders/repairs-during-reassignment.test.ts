@@ -1,6 +1,5 @@
 /** A voter loses its files while its partition is reassigned. */
 // @slow Its clusters of four brokers take several seconds of CPU time.
-// @release
 import t, { type Test } from 'tap'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
 

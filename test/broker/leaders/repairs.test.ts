@@ -1,5 +1,4 @@
 // @slow waits for real elections
-// @release
 /**
  * Replicas with a damaged log are found, serve no damaged records, do not vote, and are restored from the
  * others (R-18).

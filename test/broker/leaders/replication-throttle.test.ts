@@ -1,5 +1,4 @@
 // @slow waits for throttled copies in real time
-// @release
 /** Reassignments under the throttles that `kafka-reassign-partitions --throttle` sets. */
 import t from 'tap'
 import { ReplicationThrottle } from '../../../src/broker/leaders/replication-throttle.ts'

@@ -1,5 +1,4 @@
 // @slow waits for real elections and timeouts
-// @release
 /** Every replica of a compacted partition serves the same state, however long it was offline. */
 import t from 'tap'
 import { until } from '../../support/until.ts'

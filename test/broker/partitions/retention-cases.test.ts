@@ -1,5 +1,4 @@
 // @slow checks random histories for several seconds
-// @release
 /**
  * A table of cases for retention: every replica has exactly the segments that the model has, whatever the
  * clients' timestamps, the clock, restarts and changes of leader.

@@ -1,5 +1,4 @@
 // @slow restarts the broker many times
-// @release
 /**
  * Records are removed by time, by size and by DeleteRecords; the logs of machines are trimmed below their
  * images.

@@ -1,5 +1,4 @@
 // @slow searches about a million states
-// @release
 /** Larger searches of life-cycle-model.ts. */
 import t from 'tap'
 import { isLongRun } from '../../support/long-run.ts'

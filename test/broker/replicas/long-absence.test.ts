@@ -1,5 +1,4 @@
 // @slow restarts simulated clusters several times
-// @release
 /** A broker that was offline while the others restarted cannot rule out a restore. That must do no harm, and raise no alarm. */
 import t, { type Test } from 'tap'
 import { keptCopiesIn } from '../../../src/broker/storage/kept-copies.ts'

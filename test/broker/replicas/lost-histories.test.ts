@@ -1,5 +1,4 @@
 // @slow restores some twenty simulated clusters
-// @release
 import t, { type Test } from 'tap'
 import { type Files, SimulatedCluster, values } from '../../support/simulated-cluster.ts'
 import { whole } from '../../support/whole.ts'

@@ -1,5 +1,4 @@
 // @slow restores five simulated clusters
-// @release
 /** The source of a move is restored after its target has taken over, and before the controller has learned that. */
 import t from 'tap'
 import { hostOf } from '../../support/machine.ts'

@@ -1,5 +1,4 @@
 // @slow starts five brokers for each case
-// @release
 /** A replica is lost or damaged while another one is being moved, replaced or discarded. */
 import t from 'tap'
 import { hostOf } from '../../support/machine.ts'

@@ -1,5 +1,4 @@
 // @slow waits for real elections
-// @release
 /** Share groups where they meet replication, transactions and compaction. */
 import t, { type Test } from 'tap'
 import { settingsOf } from '../../../client/base/settings.ts'

@@ -1,5 +1,4 @@
 // @slow starts a cluster for each case
-// @release
 import t from 'tap'
 import { recoveryGapOffsets } from '../../../src/protocol/snapshot-format.ts'
 import { SimulatedCluster, values } from '../../support/simulated-cluster.ts'

@@ -1,6 +1,5 @@
 /** What is not a loss although files are absent, and losses that need more than one file to be noticed. */
 // @slow Restarts after a power loss at every step take several seconds of CPU time.
-// @release
 import t from 'tap'
 import { SimulatedCluster, values, without } from '../../support/simulated-cluster.ts'
 import { whole } from '../../support/whole.ts'

@@ -1,6 +1,5 @@
 /** Every file of a single broker goes missing: it is rebuilt, or its absence is an error with a way out. */
 // @slow About 130 starts of a broker take ten seconds of CPU time.
-// @release
 import t, { type Test } from 'tap'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
 import {

@@ -3,7 +3,6 @@
  * for a fresh start, it would elect broker 3, and acknowledged records would be overwritten (R-50).
  */
 // @slow About 140 clusters take half a minute of CPU time.
-// @release
 import t, { type Test } from 'tap'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
 import {

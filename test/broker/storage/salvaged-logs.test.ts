@@ -1,5 +1,4 @@
 // @slow cuts the power at every step of a salvage
-// @release
 /** What the only replica of a log holds after an accepted loss, and which losses cannot be accepted. */
 import t from 'tap'
 import { batchPositions } from '../../../src/records/scan.ts'

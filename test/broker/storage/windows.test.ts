@@ -1,5 +1,4 @@
 // @slow takes several seconds
-// @release
 /** The life of brokers on disks that refuse what Windows refuses. */
 import t from 'tap'
 import { SimulatedCluster, values } from '../../support/simulated-cluster.ts'

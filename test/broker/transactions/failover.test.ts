@@ -1,5 +1,4 @@
 // @slow waits for real elections
-// @release
 /**
  * A transaction whose outcome is decided ends so in every partition, whichever broker fails before the
  * markers.

@@ -1,5 +1,4 @@
 // @slow waits for real reassignments
-// @release
 /** A decommission that meets other commands and partitions that cannot move. */
 
 import t from 'tap'

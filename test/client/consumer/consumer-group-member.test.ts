@@ -1,5 +1,4 @@
 // @slow simulates minutes of virtual time
-// @release
 /** A member of the consumer protocol under faults. contract/consumer-protocol.ts has the ordinary cases. */
 import t from 'tap'
 import type { Client, ConsumerOptions, ConsumerRecord } from '../../../client/client.ts'

@@ -1,5 +1,4 @@
 // @slow simulates three brokers for minutes of virtual time
-// @release
 import t from 'tap'
 import { SerdeUnavailable } from '../../../client/client.ts'
 import { PartitionReader } from '../../../client/consumer/partition-reader.ts'

@@ -1,5 +1,4 @@
 // @slow runs brokers or commands in processes of their own
-// @release
 /** The contract against one broker: this build, or the Kafka cluster that LOGRAFT_TEST_BOOTSTRAP names. */
 import t from 'tap'
 import { bootstrap } from '../../support/process-cluster.ts'

@@ -1,5 +1,4 @@
 // @slow waits for real elections
-// @release
 /** The contract against three brokers. */
 import t from 'tap'
 import { startProcessCluster } from '../../support/process-cluster.ts'

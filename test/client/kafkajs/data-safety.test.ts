@@ -1,5 +1,4 @@
 // @slow waits for groups in real time
-// @release
 import { connect, type Socket } from 'node:net'
 import type { ConsumerRunConfig } from 'kafkajs'
 import t from 'tap'

@@ -1,5 +1,4 @@
 // @slow waits for rebalances and elections in real time
-// @release
 import type { Consumer, ConsumerConfig, KafkaConfig } from 'kafkajs'
 import t, { type Test } from 'tap'
 import { type ClusterOptions, startCluster } from '../../../src/testkit/embedded/embedded.ts'

@@ -1,5 +1,4 @@
 // @slow runs the compiler
-// @release
 import { execFile } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

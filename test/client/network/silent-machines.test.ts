@@ -1,5 +1,4 @@
 // @slow simulates three brokers for minutes of virtual time
-// @release
 import t from 'tap'
 import { channels } from '../../../client/base/diagnostics.ts'
 import type { ConsumerOptions } from '../../../client/client.ts'

@@ -1,5 +1,4 @@
 // @slow simulates three brokers for minutes of virtual time
-// @release
 import t from 'tap'
 import { BrokerPool } from '../../../client/connection/broker-pool.ts'
 import { Connection } from '../../../client/connection/connection.ts'

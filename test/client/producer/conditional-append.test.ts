@@ -1,5 +1,4 @@
 // @slow runs simulations
-// @release
 import t, { type Test } from 'tap'
 import { type Client, OffsetConflict } from '../../../client/client.ts'
 import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'

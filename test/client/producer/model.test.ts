@@ -1,5 +1,4 @@
 // @slow explores more than 100,000 states
-// @release
 import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { Sequencer } from '../../../client/producer/sequencer.ts'

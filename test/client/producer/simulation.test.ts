@@ -1,5 +1,4 @@
 // @slow simulates three brokers for minutes of virtual time
-// @release
 /** Whole producers under size limits, latency and faults. The outcome of every record is compared with the log. */
 import { createHash } from 'node:crypto'
 import t from 'tap'

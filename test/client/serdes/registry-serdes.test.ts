@@ -1,5 +1,4 @@
 // @slow starts the registry with its worker thread
-// @release
 /** The serdes of all three formats, with the broker's own registry. */
 import t from 'tap'
 import * as v from 'valibot'

@@ -1,5 +1,4 @@
 // @slow simulates three brokers for minutes of virtual time
-// @release
 import t from 'tap'
 import type { Acknowledgement, ShareHandler, ShareRecord } from '../../../client/client.ts'
 import { simulated } from '../simulated.ts'

@@ -1,5 +1,4 @@
 // @slow starts three brokers six times
-// @release
 /** Snapshots while a broker is lost, and after the recovery of a cluster that has lost its majority. */
 import t from 'tap'
 import type { Client } from '../../../client/client.ts'

@@ -1,5 +1,4 @@
 // @slow starts three brokers and five instances as processes
-// @release
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
 import { LineProgram } from '../../../bench/line-program.ts'

@@ -1,5 +1,4 @@
 // @slow runs simulations
-// @release
 /** Updates beside an ordinary producer, whose records reach the leader more often than an update can. */
 import t from 'tap'
 import { json, type ProducerOptions } from '../../../client/client.ts'

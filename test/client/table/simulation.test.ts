@@ -1,5 +1,4 @@
 // @slow runs simulations
-// @release
 // @isolated plants bugs in prototypes
 /** Three instances of the warehouse under random faults. LOGRAFT_TABLE_SEEDS raises the number of seeds. */
 import t, { type Test } from 'tap'

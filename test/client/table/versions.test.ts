@@ -1,5 +1,4 @@
 // @slow runs simulations
-// @release
 /** Events that need a later version, and versions that were not raised. */
 import { text } from 'node:stream/consumers'
 import t from 'tap'

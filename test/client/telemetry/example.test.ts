@@ -1,5 +1,4 @@
 // @slow runs the example of the manual
-// @release
 import t from 'tap'
 import { startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { blocksOf, runExample } from '../pages.ts'

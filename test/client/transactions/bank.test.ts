@@ -1,5 +1,4 @@
 // @slow kills real processes for ten seconds
-// @release
 /** Transactions among kills, for some seconds. `node build/test/client/transactions/bank-run.js` does it for longer. */
 import t from 'tap'
 import { runBank } from './bank.ts'

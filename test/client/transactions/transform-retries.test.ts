@@ -1,5 +1,4 @@
 // @slow simulates an outage of five minutes
-// @release
 /** What `transform` changes after a failure, and when it gives up. */
 import t from 'tap'
 import type { ConsumerOptions } from '../../../client/client.ts'

@@ -1,5 +1,4 @@
 // @slow starts a cluster for each case
-// @release
 /** A response that has begun is completed although its records leave the broker's disk. */
 import { isDeepStrictEqual } from 'node:util'
 import t from 'tap'

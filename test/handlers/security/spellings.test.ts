@@ -1,5 +1,4 @@
 // @slow takes ten seconds
-// @release
 /** A principal that may do everything except with a few resources never reads or changes those, however it names them. */
 import assert from 'node:assert/strict'
 import t from 'tap'

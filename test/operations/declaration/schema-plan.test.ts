@@ -1,5 +1,4 @@
 // @slow starts a cluster
-// @release
 import t from 'tap'
 import { SchemaRegistry } from '../../../client/client.ts'
 import { planLines } from '../../../src/tools/cli/plan-output.ts'

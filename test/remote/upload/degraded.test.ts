@@ -1,5 +1,4 @@
 // @slow starts a cluster for each case
-// @release
 /** A store that is full, emptied or taken away costs no record that is on the disks. */
 import t from 'tap'
 import { StoreFaulted } from '../../../src/io/object-store.ts'

@@ -1,5 +1,4 @@
 // @slow starts a cluster for each case
-// @release
 /** A manifest that a backup has saved stays readable for `lograft.remote.delete.delay.ms`. */
 import t from 'tap'
 import type { Admin } from '../../../client/client.ts'

@@ -1,5 +1,4 @@
 // @slow starts a cluster for each case
-// @release
 /** A copy of a cluster, an old disk and a recovery each get a history of their own, and leave the other one whole. */
 import t from 'tap'
 import type { Client, DiscardHistoriesOptions } from '../../../client/client.ts'

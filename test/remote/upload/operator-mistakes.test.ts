@@ -1,5 +1,4 @@
 // @slow starts a cluster for each case
-// @release
 /** A wrong store, an old copy of the data directories and hasty changes of configs lose no record. */
 import t from 'tap'
 import { uploadedEnd } from '../../../src/log/state/manifest.ts'

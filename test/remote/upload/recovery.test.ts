@@ -1,5 +1,4 @@
 // @slow starts a cluster for each case
-// @release
 /** `cluster recover` and `log repair` keep the remote tier, and delete nothing that a lost history has uploaded. */
 
 import t from 'tap'

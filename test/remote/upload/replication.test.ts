@@ -1,5 +1,4 @@
 // @slow starts a cluster for each case
-// @release
 /** The manifest survives elections, installations, moves and crashes. */
 import t from 'tap'
 import { Refused } from '../../../src/base/errors.ts'

@@ -1,5 +1,4 @@
 // @slow starts a cluster for each case
-// @release
 /** Retention, DeleteRecords, turning tiering off and deleting the topic remove objects, and never too many. */
 import t from 'tap'
 import { uploadedEnd } from '../../../src/log/state/manifest.ts'

@@ -1,5 +1,4 @@
 // @slow starts a cluster for each case
-// @release
 /** A leader uploads closed segments, and all replicas then remove them from their disks. */
 import t from 'tap'
 import { uploadedEnd } from '../../../src/log/state/manifest.ts'

@@ -1,5 +1,4 @@
 // @slow waits for real timeouts
-// @release
 /** HTTP and the registry on a broker that has lost other brokers. */
 import { subscribe } from 'node:diagnostics_channel'
 import t, { type Test } from 'tap'

@@ -1,5 +1,4 @@
 // @slow checks hundreds of histories to reach every case
-// @release
 /** Whatever the registry accepts survives its records in `_schemas`, and can be served afterwards. */
 
 import assert from 'node:assert/strict'

@@ -1,5 +1,4 @@
 // @slow registers many schemas on three brokers
-// @release
 /** The registry on three brokers, and with records that it has not written. */
 import t, { type Test } from 'tap'
 import { until } from '../../support/until.ts'

@@ -1,5 +1,4 @@
 // @slow mutates histories for eight seconds
-// @release
 /** The checker must find every anomaly, and nothing else. */
 import t from 'tap'
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'

@@ -1,5 +1,4 @@
 // @slow starts test runners
-// @release
 /** A cluster that a failed test has not stopped does not keep its runner alive; elsewhere a cluster keeps its program alive. */
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'

@@ -1,5 +1,4 @@
 // @slow simulates minutes of virtual time
-// @release
 /** The kit with consumer groups of KIP-848 and share groups. */
 import t from 'tap'
 import type { ConsumerRecord } from '../../../client/client.ts'

@@ -1,5 +1,4 @@
 // @slow starts the HTTP routes of several brokers
-// @release
 import { SchemaRegistry as ConfluentRegistry, SchemaType } from '@kafkajs/confluent-schema-registry'
 import { Kafka, logLevel } from 'kafkajs'
 import t from 'tap'

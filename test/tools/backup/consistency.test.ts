@@ -1,5 +1,4 @@
 // @slow runs clusters under load for several seconds
-// @release
 /** The guarantee across partitions. */
 import t from 'tap'
 import { settingsOf } from '../../../client/base/settings.ts'

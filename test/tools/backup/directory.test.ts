@@ -1,5 +1,4 @@
 // @slow restores many times, which takes several seconds
-// @release
 /** Damage, interruptions and full disks, in the backup directory and in the data directory of a restore. */
 import { once } from 'node:events'
 import t, { type Test } from 'tap'

@@ -1,5 +1,4 @@
 // @slow runs commands in processes, which retry in real time
-// @release
 /** What the backup commands print when the object store is down, or is not the right one. */
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'

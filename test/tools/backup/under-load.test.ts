@@ -1,5 +1,4 @@
 // @slow runs brokers and commands as processes
-// @release
 /** LOGRAFT_BACKUP_MB sets the size of the backup. */
 import { spawn } from 'node:child_process'
 import { createHash, type Hash, randomBytes } from 'node:crypto'

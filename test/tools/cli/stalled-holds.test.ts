@@ -1,5 +1,4 @@
 // @slow starts the executable several times
-// @release
 /** An abandoned name and a rolled-back version reach the operator: by metric, event, status and `topic retention`. */
 import t from 'tap'
 import { Client } from '../../../client/client.ts'

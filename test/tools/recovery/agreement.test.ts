@@ -1,4 +1,4 @@
-// @release
+// @slow
 /** For each kind of damage to each file of a replica, a start, `log verify` and `log repair` agree on its condition. */
 import t from 'tap'
 import type { LogCondition } from '../../../src/log/recovery/log-condition.ts'

@@ -1,5 +1,4 @@
 // @slow runs clusters of processes
-// @release
 /** `lograft cluster fork`, as docs/recovery.md describes it. */
 import { randomUUID } from 'node:crypto'
 import { cpSync } from 'node:fs'

@@ -1,5 +1,4 @@
 // @slow simulates pairs of clusters, for more than five seconds
-// @release
 /** A copy of a cluster that is forked, and runs beside its original. */
 import t from 'tap'
 import { Client } from '../../../client/client.ts'

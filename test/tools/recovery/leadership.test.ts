@@ -1,5 +1,4 @@
 // @slow runs brokers and commands in processes
-// @release
 /** After a restore or a recovery one broker leads everything. That ends long before the next periodic check, after 300 s. */
 import { join } from 'node:path'
 import t, { type Test } from 'tap'

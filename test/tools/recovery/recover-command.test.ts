@@ -1,5 +1,4 @@
 // @slow runs clusters of processes
-// @release
 /** `lograft cluster recover`, as docs/recovery.md describes it. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import t from 'tap'

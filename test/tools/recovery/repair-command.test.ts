@@ -1,5 +1,4 @@
 // @slow runs a broker and commands in processes
-// @release
 /** `lograft log repair`, as docs/recovery.md describes it. */
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import t from 'tap'

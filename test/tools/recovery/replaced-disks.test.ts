@@ -1,5 +1,4 @@
 // @slow runs clusters of processes
-// @release
 /** Brokers that return with an empty disk or an older copy, or join later, as an operator runs them. */
 import { cpSync, renameSync } from 'node:fs'
 import t from 'tap'

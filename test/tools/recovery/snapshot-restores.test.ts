@@ -1,5 +1,4 @@
 // @slow restores three broker processes from snapshots that were taken up to ten seconds apart
-// @release
 /** LOGRAFT_TEST_RESTORES sets the number of restores, and LOGRAFT_TEST_SEED their skews and start orders. */
 import { cpSync, renameSync, rmSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'

@@ -1,5 +1,4 @@
 // @slow runs brokers and commands in processes
-// @release
 /** The commands that `cluster recover` and `log repair` print bring back the records that only the store has. */
 import { rmSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'

@@ -1,5 +1,4 @@
 // @slow starts a dozen clusters
-// @release
 /** A topic with cleanup.policy=snapshot has its snapshots after all disks are lost. */
 
 import { text } from 'node:stream/consumers'

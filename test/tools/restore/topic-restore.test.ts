@@ -1,5 +1,4 @@
 // @slow starts a dozen clusters, and waits for elections
-// @release
 /** Restoring a topic from the object store into a different cluster. */
 import t, { type Test } from 'tap'
 import { Client } from '../../../client/client.ts'

@@ -1,6 +1,5 @@
 // @needs linux
 // @slow starts brokers in processes of their own, and needs Linux
-// @release
 /** What keeps a host from losing data, from admitting strangers, and from overrunning its memory. */
 import { cpSync, existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'

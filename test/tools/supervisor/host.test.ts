@@ -1,6 +1,5 @@
 // @needs linux
 // @slow starts brokers in processes of their own, and needs Linux
-// @release
 /** `lograft start --brokers` on one host, as an operator uses it. */
 import { once } from 'node:events'
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'

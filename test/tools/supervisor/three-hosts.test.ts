@@ -1,5 +1,4 @@
 // @slow starts nine processes
-// @release
 /** Three hosts of two brokers each, with producers that write throughout. */
 import { rmSync } from 'node:fs'
 import t from 'tap'

@@ -1,5 +1,4 @@
 // @slow starts a broker process
-// @release
 import t from 'tap'
 import { patienceMs } from '../../support/java.ts'
 import { testOwnClient } from './own-client.ts'

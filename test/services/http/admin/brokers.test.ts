@@ -1,5 +1,4 @@
 // @slow waits for elections in real time
-// @release
 import t from 'tap'
 import { readVersion } from '../../../../src/io/package-files.ts'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'

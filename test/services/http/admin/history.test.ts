@@ -1,5 +1,4 @@
 // @slow simulates minutes of three brokers
-// @release
 /** The history and the deliveries of a cluster, in virtual time. */
 import { once } from 'node:events'
 import { get as httpGet } from 'node:http'

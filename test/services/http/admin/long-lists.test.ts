@@ -1,5 +1,4 @@
 // @slow creates 2,000 topics and 520 groups
-// @release
 import t from 'tap'
 import type { ResponseFrom } from '../../../../src/services/http/operations/all.ts'
 import { whole } from '../../../support/whole.ts'

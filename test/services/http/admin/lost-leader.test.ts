@@ -1,5 +1,4 @@
 // @slow waits for real elections
-// @release
 /** Records of a topic while the only replica of one of its partitions is down. */
 import { setTimeout } from 'node:timers/promises'
 import t from 'tap'

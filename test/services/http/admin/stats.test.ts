@@ -1,5 +1,4 @@
 // @slow waits for real elections and timeouts
-// @release
 /** Statistics, consumers and lag on three brokers, also while one of them is lost. */
 import t from 'tap'
 import { Client } from '../../../../client/client.ts'

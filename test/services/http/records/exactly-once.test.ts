@@ -1,5 +1,4 @@
 // @slow runs long histories on a cluster
-// @release
 /** Pages and tails that are resumed at random, while records, transactions and partitions are being added. */
 import t from 'tap'
 import { SeededRandom } from '../../../../src/testkit/world/seeded-random.ts'

@@ -1,5 +1,4 @@
 // @slow waits for real elections
-// @release
 import t from 'tap'
 import { Client } from '../../../../client/client.ts'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'

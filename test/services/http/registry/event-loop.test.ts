@@ -1,5 +1,4 @@
 // @slow starts a broker process, because only that has worker threads
-// @release
 
 import t from 'tap'
 import { cpuMs } from '../../../support/cpu-time.ts'

@@ -1,5 +1,4 @@
 // @slow starts many clusters, some on the real disk
-// @release
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import kafkajs from 'kafkajs'

@@ -1,5 +1,4 @@
 // @slow starts many clusters of three brokers, with HTTP
-// @release
 import t from 'tap'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
 import { CertificateAuthority } from '../../../support/certificates.ts'

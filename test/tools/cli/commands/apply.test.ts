@@ -1,5 +1,4 @@
 // @slow starts the executable
-// @release
 import t from 'tap'
 import { fileWriter, topicsFile } from '../../../operations/declaration/fixture.ts'
 import { until } from '../../../support/until.ts'

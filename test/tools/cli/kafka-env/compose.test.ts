@@ -1,5 +1,4 @@
 // @slow starts 25 brokers, some with TLS
-// @release
 /** Compose files that were written for Kafka's images, with brokers in this process and their ports mapped to loopback. */
 import { readFileSync } from 'node:fs'
 import { dirname } from 'node:path'

@@ -1,5 +1,4 @@
 // @slow simulates minutes of a cluster's time
-// @release
 /** Rebalances of whole brokers in virtual time. */
 import t from 'tap'
 import type { Admin, Client } from '../../../../client/client.ts'

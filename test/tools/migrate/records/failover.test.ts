@@ -1,5 +1,4 @@
 // @slow runs six brokers through elections
-// @release
 import t from 'tap'
 import { until } from '../../../support/until.ts'
 import { copierFor, expectSame, partitionsOf, startSides, topic } from './fixture.ts'

@@ -1,5 +1,4 @@
 // @slow runs the command line
-// @release
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
