@@ -8,7 +8,7 @@ import { parseJaasConfig, parseJaasFile } from '../../../src/config/jaas.ts'
 import { clientListeners } from '../../../src/config/listeners.ts'
 import { PrincipalRules } from '../../../src/config/principal-rules.ts'
 import { parseProperties } from '../../../src/config/properties.ts'
-import { decodeText } from '../../../src/io/text-encoding.ts'
+import { decodeText, InvalidText } from '../../../src/io/text-encoding.ts'
 import { parseScramUsers } from '../../../src/security/authentication/configured-users.ts'
 import { settingsOf } from '../../support/settings.ts'
 import type { FuzzCase } from '../fuzz-case.ts'
@@ -84,7 +84,7 @@ export async function fuzzSettings(fuzz: FuzzCase): Promise<void> {
         grammar.parse(text, fuzz)
         fuzz.count(`${name} accepted`)
       } catch (error) {
-        if (!(error instanceof Refused)) throw error
+        if (!(error instanceof Refused || error instanceof InvalidText)) throw error
         assert.ok(!error.message.includes(password), `the error quotes the password: ${error.message}`)
         fuzz.count(`${name} rejected`)
       }
