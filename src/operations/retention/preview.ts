@@ -23,6 +23,7 @@ import {
 import { type AgedSnapshot, logStartOfSeries } from '../../broker/snapshots/snapshot-log-start.ts'
 import { listItems } from '../../config/values.ts'
 import { soonMs } from '../../protocol/apis/describe-retention.ts'
+import { queueConfig } from '../../protocol/queues.ts'
 import { defaultName } from '../../protocol/snapshot-series.ts'
 import type { LogHolder } from './holds.ts'
 
@@ -273,7 +274,10 @@ export function settingsRefusalOf(described: readonly PartitionRetention[]): str
   return described.find(({ settingsRefusal }) => settingsRefusal !== undefined)?.settingsRefusal ?? null
 }
 
-/** Whether records would expire sooner, so that a delayed job may be deleted before it is due. */
+/** Whether a delayed job may be deleted before it is due. A queue keeps its unfinished jobs. */
+export const endangersDelayedJobs = ({ present, proposed }: RetentionPreview): boolean =>
+  proposed[queueConfig] !== 'true' && shortensRetention(present, proposed)
+
 export function shortensRetention(present: TopicConfigs, proposed: TopicConfigs): boolean {
   const retentionMsOf = (configs: TopicConfigs): number => {
     const ms = Number(configs['retention.ms'])

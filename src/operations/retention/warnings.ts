@@ -18,11 +18,11 @@ import { describeHold } from './holds.ts'
 import {
   delayedJobsOf,
   type ExplainedRetention,
+  endangersDelayedJobs,
   type Forecasts,
   forecastsOf,
   type RetentionPreview,
   settingsRefusalOf,
-  shortensRetention,
   type TopicConfigs,
   uncoveredBelow,
 } from './preview.ts'
@@ -158,11 +158,11 @@ async function groupWarnings(
   forecasts: Forecasts,
 ): Promise<string[]> {
   const records = sumOf([...forecasts.values()], ({ now, soon }) => now.records + soon.records)
-  const isShorter = shortensRetention(preview.present, preview.proposed)
-  if (records === 0 && !isShorter) return []
+  const endangersDelays = endangersDelayedJobs(preview)
+  if (records === 0 && !endangersDelays) return []
   const groups = (await client.admin().listGroups()).filter(({ type }) => records > 0 || type === 'share')
   const losses = await mapConcurrently(groups, (group) =>
-    lossesOf(client, group, preview.topic, forecasts, isShorter).catch((error: unknown) => [
+    lossesOf(client, group, preview.topic, forecasts, endangersDelays).catch((error: unknown) => [
       `it is unknown what group ${group.groupId} would lose: ${messageOf(error)}`,
     ]),
   )
@@ -174,7 +174,7 @@ async function lossesOf(
   { groupId, type }: GroupListing,
   topic: string,
   forecasts: Forecasts,
-  isShorter: boolean,
+  endangersDelays: boolean,
 ): Promise<string[]> {
   const isQueue = type === 'share'
   const all = await client.admin().groupOffsets({ groupId, members: [], ...(isQueue && { type }) })
@@ -191,7 +191,8 @@ async function lossesOf(
       ? [`share group ${groupId} would lose up to ${count(unread, 'waiting job')}${condition}`]
       : [`group ${groupId} would lose ${count(unread, 'unread record')}${condition}`]
   }
-  const delayed = isQueue && isShorter && offsets.length > 0 ? await delayedJobsOf(client, groupId, topic) : 0
+  const delayed =
+    isQueue && endangersDelays && offsets.length > 0 ? await delayedJobsOf(client, groupId, topic) : 0
   return [
     ...lossOf('now', ''),
     ...lossOf('soon', ' unless it catches up in time'),

@@ -10,10 +10,10 @@ import { lagOf, startOffsetOf } from '../../../machines/share-state/state.ts'
 import {
   delayedJobsOf,
   type ExplainedPartition,
+  endangersDelayedJobs,
   explainRetention,
   forecastsOf,
   pinnedGroups,
-  shortensRetention,
   type TopicConfigs,
 } from '../../../operations/retention/preview.ts'
 import { risksOfChange } from '../../../operations/retention/warnings.ts'
@@ -44,12 +44,12 @@ export function retentionRoutes(
 
   serve(app, retentionApi['GET /api/topics/:topic/timeline'], access, async (request) => {
     const { topic, asked, explained } = await explain(request, brokerClient)
-    const { present, proposed, partitions, snapshotsError, ineffective, refusal } = explained
+    const { partitions, snapshotsError, ineffective, refusal } = explained
     if (snapshotsError) throw snapshotsError
     const timeMs = Math.round(clock.now())
     const groups = await reports.groups([topic.topicId])
     const visible = describable(groups.items, callerOf(request))
-    const queues = shortensRetention(present, proposed) ? visible.filter(({ type }) => type === 'share') : []
+    const queues = endangersDelayedJobs(explained) ? visible.filter(({ type }) => type === 'share') : []
     const delayedJobs = []
     for (const { groupId } of queues)
       delayedJobs.push({ groupId, jobs: await delayedJobsOf(brokerClient, groupId, topic.name) })

@@ -150,6 +150,13 @@ t.test('a preview warns of unread records, waiting jobs and delayed jobs', async
       delayedJobs: [{ groupId: 'workers', jobs: 1 }],
     }),
   )
+
+  await admin.alterConfigs({ type: 'topic', name: 'jobs' }, { 'lograft.queue': 'true' })
+  t.strictSame(await warnings('retention.ms=1d'), [], 'a queue keeps its delayed jobs')
+  t.match(
+    (await send(url, 'GET', '/api/topics/jobs/timeline?set=retention.ms=1d')).body,
+    whole({ delayedJobs: [] }),
+  )
 })
 
 t.test('a limit on a topic with snapshots is previewed, or reported as having no effect', async (t) => {
