@@ -24,6 +24,7 @@ const securitySchemes = {
 /** The subject must not end in `-value`, which its access declaration would remove. */
 const placeholders = {
   topic: '{topic}',
+  queue: '{queue}',
   group: '{group}',
   subject: '{subject} without its -key or -value suffix',
 }

@@ -87,7 +87,10 @@ const Reset = strict({
       strict({ timestamp: pointInTime() }),
       strict({ shiftBy: int64From(-Number.MAX_SAFE_INTEGER, { description: 'from the committed offset' }) }),
     ],
-    { description: 'an offset outside the log is replaced by the nearest one inside it' },
+    {
+      description:
+        '`beginning`, `end`, an offset, or an object with `timestamp` or `shiftBy`; an offset outside the log is replaced by the nearest one inside it',
+    },
   ),
   topics: Type.Optional(
     Type.Array(TopicName, {

@@ -137,7 +137,7 @@ export const topicApi = operations('topics', {
   },
   'PATCH /api/topics/:topic/configs': {
     id: 'alterTopicConfigs',
-    summary: 'Change configs of a topic',
+    summary: 'Change the configs of a topic that the body names; null restores a default',
     params: TopicParams,
     query: strict(sameTopic),
     body: ConfigChanges,

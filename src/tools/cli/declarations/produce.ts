@@ -45,7 +45,8 @@ export function addProduce(root: Command): void {
     .addHelpText(
       'after',
       `
---key-separator takes \\r \\t \\0 \\\\ \\xHH, as kcat does. A line without it stops the command.
+--key-separator takes \\r \\t \\0 \\\\ \\xHH, as kcat does. A line without it stops the command,
+even an empty one. Otherwise, an empty line of text is an empty record.
 Text may be UTF-8, or UTF-16 with a byte-order mark.`,
     )
     .action(async (topic, options) => (await import('../commands/produce.ts')).runProduce(topic, options))
