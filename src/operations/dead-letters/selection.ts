@@ -100,13 +100,16 @@ async function offsetsAt(client: Client, partitions: readonly TopicPartition[], 
   return new Map(found.map(({ partition, offset }) => [partition, offset]))
 }
 
-/** A group's offset before the log start is expected once dead letters are deleted, but the consumer would warn of it. */
+/**
+ * Gives each partition its start. The consumer would otherwise look up the group's offset again, which a simultaneous
+ * replay may have moved, and the first mark would cover the unread records in between. It would also warn of an offset
+ * before the log start, which is expected once dead letters are deleted.
+ */
 async function assignmentsOf(
   client: Client,
   partitions: readonly TopicPartition[],
   offsets: ReadonlyMap<number, number>,
 ) {
-  if (offsets.size === 0) return partitions
   const starts = await offsetsAt(client, partitions, 'beginning')
   return partitions.map((one) => ({
     ...one,
@@ -132,7 +135,7 @@ export async function* readSelection(
   const from = flags.pending === true ? undefined : flags.from
   const firstSelected = await offsetsAt(client, partitions, flags.from ?? 0)
   const consumer = client.consumer({
-    assignments: await assignmentsOf(client, partitions, positions),
+    assignments: from === undefined ? await assignmentsOf(client, partitions, positions) : partitions,
     from: from ?? 'beginning',
     ...(flags.resumeAs !== undefined && { groupId: flags.resumeAs, autoCommit: false }),
     isolation: 'read_committed',

@@ -1,6 +1,7 @@
 // @slow
 /** The command and the HTTP route read originals in different ways, so both get the same cases. */
 import t, { type Test } from 'tap'
+import { Admin } from '../../../client/admin/admin.ts'
 import { Client, RejectRecord } from '../../../client/client.ts'
 import { addMarks, readMarks } from '../../../client/handlers/dead-letter-marks.ts'
 import { planReplay, replay } from '../../../src/operations/dead-letters/replay.ts'
@@ -260,6 +261,23 @@ t.test('--resume-as does not pass an original that is behind an open transaction
   for await (const _ of client.consumer({ topics: ['jobs'], from: 'beginning', isolation: 'read_committed' }))
     break
   t.strictSame(await command(client, { resumeAs: 'replays' }), ['replayed'])
+})
+
+t.test('a replay marks no record that a simultaneous one with the same group has passed', async (t) => {
+  const { client, admin, producer, marked } = await queue(t)
+  const send = (offset: number) => producer.send({ ...letter(offset), value: 'x' })
+  const flags = { resumeAs: 'replays', reason: '#1' }
+  await send(0)
+  await send(1)
+  await command(client, flags)
+  await send(1)
+  // The second replay has read the group's offsets just before the first commit.
+  const { committedOffsets } = admin
+  t.capture(Admin.prototype, 'committedOffsets', async (group, options) =>
+    group === 'replays' ? [] : await committedOffsets.call(admin, group, options),
+  )
+  await command(client, flags)
+  t.equal(await marked(), '1-3')
 })
 
 t.test('an interrupted replay continues, and leaves out what another has sent since its plan', async (t) => {
