@@ -122,12 +122,14 @@ export interface ResetOptions {
 /**
  * Changes the offsets of `partitions`, of all partitions of `topics`, or by default of all partitions with an offset.
  * The group must have no members. An offset outside the log is replaced by the nearest one inside it.
+ * @param revise may change or refuse the planned resets before they are committed
  * @throws KafkaError NON_EMPTY_GROUP
  */
 export async function resetOffsets(
   cluster: Cluster,
   groupId: string,
   options: ResetOptions,
+  revise = (planned: PlacedReset[]): PlacedReset[] => planned,
 ): Promise<PlacedReset[]> {
   checkOptions('resetOffsets', options, ['to', 'topics', 'partitions', 'dryRun', 'type'])
   if (options.type !== undefined) checkGroupType(options.type)
@@ -158,10 +160,11 @@ export async function resetOffsets(
     find('beginning'),
     find('end'),
   ])
-  const resets = partitions.map((row, i) => {
+  const planned = partitions.map((row, i) => {
     const [start, end] = [beginnings[i] ?? 0, ends[i] ?? Infinity]
     return { ...row, to: Math.min(Math.max(targets[i] ?? 0, start), end), start, end }
   })
+  const resets = revise(planned)
   if (options.dryRun === true || resets.length === 0) return resets
   const changed = resets.map(({ topic, partition, to: offset }) => ({ topic, partition, offset }))
   if (type === 'share') await alterStartOffsets(cluster, groupId, changed)

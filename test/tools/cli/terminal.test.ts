@@ -122,6 +122,34 @@ t.test('the other destructive commands ask before they change anything', options
   t.match(await admin.committedOffsets('audit'), whole([{ offset: 2 }, { offset: 2 }]))
 })
 
+t.test('a confirmed reset skips no record that has arrived since its question', options, async (t) => {
+  await admin.createTopics([{ name: 'busy' }])
+  await runWithInput('a\n', 'produce', 'busy')
+  const terminal = open('group reset-offsets slow --topic busy --to end')
+  t.match(await terminal.readUntil('Type yes to continue: '), /busy +0 +- +1\s/)
+  await runWithInput('b\n', 'produce', 'busy')
+  terminal.type('yes\n')
+  t.match(await terminal.finished, { code: 0 })
+  t.match(await admin.committedOffsets('slow'), whole([{ offset: 1 }]))
+})
+
+t.test(
+  'a confirmed removal of ACLs spares a denial that was added since its question',
+  options,
+  async (t) => {
+    const rule = ['--operation', 'Read', '--topic', 'guarded']
+    await run('acl', 'add', '--allow-principal', 'User:old', ...rule)
+    const terminal = open(
+      'acl remove --allow-principal User:old --deny-principal User:eve --operation Read --topic guarded',
+    )
+    await terminal.readUntil('Type yes to continue: ')
+    await run('acl', 'add', '--deny-principal', 'User:eve', ...rule)
+    terminal.type('yes\n')
+    t.match(await terminal.finished, { code: 0 })
+    t.match(await admin.describeAcls({ resourceName: 'guarded' }), whole([{ principal: 'User:eve' }]))
+  },
+)
+
 t.test('group list shows lag on a terminal, and elsewhere with --lag', options, async (t) => {
   await admin.resetOffsets('jobs', { topics: ['orders'], to: 'beginning', type: 'share' })
   await admin.resetOffsets('private', { topics: ['orders'], to: 'beginning' })

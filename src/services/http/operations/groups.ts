@@ -109,6 +109,22 @@ const Reset = strict({
   dryRun: Type.Optional(
     Type.Boolean({ default: false, description: 'return what would change, and change nothing' }),
   ),
+  previewed: Type.Optional(
+    Type.Array(
+      strict({
+        topic: TopicName,
+        partition: int32From(0),
+        from: int64From(-1),
+        to: int64From(0),
+        start: Type.Optional(int64From(0)),
+        end: Type.Optional(int64From(0)),
+      }),
+      {
+        description:
+          "the response to the same request with `dryRun`. The reset goes to its offsets, although records have arrived since; it gets 409 if the group's offsets or their partitions have changed",
+      },
+    ),
+  ),
 })
 const ResetOffset = Type.Object({
   topic: Type.String(),
@@ -298,7 +314,8 @@ export const groupApi = operations('groups', {
     description: 'A group with members gets 409, also in a preview. It also needs Read on the topics.',
     params: GroupParams,
     body: Reset,
-    bodyBytesMax: adminBodyBytesMax,
+    // A preview may list all partitions of a large cluster.
+    bodyBytesMax: 4 * adminBodyBytesMax,
     responses: { 200: Type.Array(ResetOffset) },
     errors: [404, 409],
   },

@@ -1,5 +1,6 @@
 /** `lograft acl add`, `list` and `remove`. */
 
+import type { Admin } from '../../../../client/client.ts'
 import { canonicalAddress } from '../../../base/ip-address.ts'
 import { aclKey } from '../../../machines/security/acl-index.ts'
 import { addAcls } from '../../../operations/add-acls.ts'
@@ -95,18 +96,28 @@ export function runAclRemove(
     ),
   )
   return withClient(flags, async (client) => {
-    if (willAsk(flags) && flags.force !== true) {
-      const matching = await Promise.all(filters.map((filter) => client.admin().describeAcls(filter)))
-      if (matching.flat().length > 0) {
-        await printAcls(matching.flat(), {})
-        await confirmOnCluster('remove these ACLs?', flags)
-      }
-    }
-    const removed = await client.admin().deleteAcls(filters)
+    const admin = client.admin()
+    const isAsked = willAsk(flags) && flags.force !== true
+    const doomed = isAsked ? await confirmMatches(admin, filters, flags) : filters
+    const removed = doomed.length === 0 ? [] : await admin.deleteAcls(doomed)
     if (removed.length === 0)
       throw new CommandError('no ACL matches, so nothing was revoked: lograft acl list shows the ACLs')
     await printAcls(removed, flags, 'removed')
   })
+}
+
+/** Returns the confirmed ACLs. The filters would also remove a denial that is added while the person decides. */
+async function confirmMatches(
+  admin: Admin,
+  filters: readonly AclFilter[],
+  flags: ClientFlags & ConfirmFlags,
+): Promise<Acl[]> {
+  const matching = (await Promise.all(filters.map((filter) => admin.describeAcls(filter)))).flat()
+  if (matching.length > 0) {
+    await printAcls(matching, {})
+    await confirmOnCluster('remove these ACLs?', flags)
+  }
+  return matching
 }
 
 async function printAcls(acls: readonly Acl[], { json }: ClientFlags, verb?: string): Promise<void> {

@@ -162,14 +162,14 @@ export function runGroupResetOffsets(group: string, flags: ResetOffsetsFlags): P
   if (to === undefined) throw new UsageError('group reset-offsets needs --to or --shift-by')
   return withClient(flags, async (client) => {
     const { topic: topics, type, dryRun = false } = flags
-    const reset = (dryRun: boolean) =>
-      resetGroup(client.admin(), group, topics, { to, dryRun, ...(type && { type }) })
-    const planned = !dryRun && willAsk(flags) ? await reset(true) : []
-    if (planned.length > 0) {
-      await printResets(planned)
+    const reset = (dryRun: boolean, previewed?: readonly OffsetReset[]) =>
+      resetGroup(client.admin(), group, topics, { to, dryRun, previewed, ...(type && { type }) })
+    const previewed = !dryRun && willAsk(flags) ? await reset(true) : undefined
+    if (previewed !== undefined && previewed.length > 0) {
+      await printResets(previewed)
       await confirmOnCluster(`reset these offsets of group ${group}?`, flags)
     }
-    const resets = await reset(dryRun)
+    const resets = await reset(dryRun, previewed)
     if (flags.json === true) {
       for (const { topic, partition, from, to: offset } of resets) {
         await printJson({ group, topic, partition, from: nullIfUnknown(from), to: offset, dryRun })

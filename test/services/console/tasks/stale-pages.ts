@@ -95,6 +95,14 @@ export function stalePageTasks(t: Test, context: BrokerContext): void {
     await tab.sees('This has changed meanwhile')
     await tab.sees('read 7 records again')
     t.match(await admin.committedOffsets('reader'), whole([{ offset: 7 }]))
+
+    await tab.choose('Reset to', 'The end')
+    await tab.button('Preview').click()
+    await tab.sees('skip 2 records')
+    await client.producer().send({ topic: 'read', value: 'late' })
+    await tab.button('Reset 1 partition').click()
+    await tab.sees('Reset the offsets of 1 partition')
+    t.match(await admin.committedOffsets('reader'), whole([{ offset: 9 }]), 'it skips no later record')
   })
 
   t.test('a new subject does not silently extend one, and a new version does not revive one', async (t) => {

@@ -54,6 +54,24 @@ t.test('a reset goes to a time or shifts offsets, and its preview changes nothin
   t.strictSame(await committed('billing'), [0, 1])
 })
 
+t.test('a reset that passes its preview does what that has shown, or nothing', async (t) => {
+  await filled('busy')
+  const toEnd = { to: 'end', topics: ['busy'] }
+  const preview = async () => (await reset('slow', { ...toEnd, dryRun: true })).body
+  const previewed = await preview()
+  await producer.send({ topic: 'busy', partition: 0, value: 'late' })
+  await reset('slow', { ...toEnd, previewed })
+  t.strictSame(await committed('slow'), [3, 3])
+  const refusal = { status: 409, detail: /changed since the preview/ }
+  t.match((await reset('slow', { ...toEnd, previewed })).body, refusal, 'the group has moved')
+  const narrow = await preview()
+  await admin.createPartitions('busy', 3)
+  t.match((await reset('slow', { ...toEnd, previewed: narrow })).body, refusal, 'a partition was added')
+  t.strictSame(await committed('slow'), [3, 3, -1])
+  await admin.deleteGroups(['slow'])
+  await admin.deleteTopics(['busy'])
+})
+
 t.test('an invalid reset names its cause and changes nothing', async (t) => {
   const partitions = [{ topic: 'orders', partition: 2 }]
   const invalid: [object, number, RegExp][] = [
@@ -63,7 +81,7 @@ t.test('an invalid reset names its cause and changes nothing', async (t) => {
     [
       { to: 'end', dryrun: true },
       400,
-      /unknown field 'dryrun' \(it accepts to, topics, partitions, type, dryRun\)/,
+      /unknown field 'dryrun' \(it accepts to, topics, partitions, type, dryRun, previewed\)/,
     ],
     [{ to: 'end', topics: ['orders'], partitions }, 400, /both topics and partitions/],
     [{ to: 'end', partitions }, 404, /has 2 partitions/],

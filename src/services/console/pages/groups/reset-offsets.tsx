@@ -47,7 +47,10 @@ function resetOf({ target, amount, topic, partition }: ResetForm): Reset {
     : { to, partitions: [{ topic, partition: Number(partition) }] }
 }
 
-/** The targets are left out, because the beginning and the end of a topic with traffic move all the time. */
+/**
+ * The targets are left out, because the beginning and the end of a topic with traffic move all the time.
+ * The reset goes to those that were shown.
+ */
 const startingPoints = (changes: Changes): string[] =>
   changes.map(({ topic, partition, from }) => `${topic}/${partition}/${from}`).sort()
 
@@ -57,16 +60,16 @@ export function ResetOffsets({ group, onClose }: { group: Group; onClose: () => 
   const changes = preview?.form === form ? preview.changes : null
   const change = (part: Partial<ResetForm>): void => setForm({ ...form, ...part })
   const topics = [...new Set(group.partitions.map(({ topic }) => topic))]
-  const send = (dryRun: boolean) =>
-    call(route, { params: { group: group.groupId }, body: { ...resetOf(form), dryRun } })
+  const send = (step: Pick<Reset, 'dryRun' | 'previewed'>) =>
+    call(route, { params: { group: group.groupId }, body: { ...resetOf(form), ...step } })
   const submit = async (): Promise<'stay open' | undefined> => {
     // A reset would create the group again if it has been deleted.
     await call('GET /api/groups/:group', { params: { group: group.groupId } })
-    const current = await send(true)
+    const current = await send({ dryRun: true })
     setPreview({ form, changes: current })
     if (changes === null) return 'stay open'
     checkUnchanged(startingPoints(changes), startingPoints(current))
-    showToast(`Reset the offsets of ${plural((await send(false)).length, 'partition')}.`)
+    showToast(`Reset the offsets of ${plural((await send({ previewed: changes })).length, 'partition')}.`)
     reloadQueries()
     return undefined
   }
