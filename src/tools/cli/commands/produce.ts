@@ -193,8 +193,10 @@ function lineParser(
   const contentOf = (bytes: Buffer): Buffer | null =>
     nullText?.equals(bytes) === true ? null : asText(bytes)
   return (line) => {
-    // A blank line is not JSON, so it holds no value of a schema.
-    if (line === null || (flags.valueSchema !== undefined && line.toString().trim() === '')) return []
+    if (line === null) return []
+    // A blank line has neither a key nor JSON, so it is no record if one of them is needed.
+    const isRecord = flags.valueSchema === undefined && (separator === null || line.includes(separator))
+    if (!isRecord && line.toString().trim() === '') return []
     const [key, value] = separator === null ? [null, line] : splitLine(line, separator, flags)
     const record = { key: key === null ? null : contentOf(key), value: contentOf(value) }
     return [encoder === null ? record : encoder.fromText(record.key, record.value)]

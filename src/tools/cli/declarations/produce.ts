@@ -46,7 +46,7 @@ export function addProduce(root: Command): void {
       'after',
       `
 --key-separator takes \\r \\t \\0 \\\\ \\xHH, as kcat does. A line without it stops the command,
-even an empty one. Otherwise, an empty line of text is an empty record.
+unless it is blank. Without that flag, an empty line of text is an empty record.
 Text may be UTF-8, or UTF-16 with a byte-order mark.`,
     )
     .action(async (topic, options) => (await import('../commands/produce.ts')).runProduce(topic, options))

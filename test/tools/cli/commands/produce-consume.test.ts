@@ -123,6 +123,13 @@ t.test('keys of a file from Windows', async (t) => {
   t.equal(stdout, 'a=1|kö=ü|')
 })
 
+t.test('blank lines between keyed records are skipped, unless they have the separator', async (t) => {
+  const topic = newName('blank')
+  const words = ['produce', topic, '--key-separator', '\\t', '--bootstrap', address]
+  t.match(await lograft(words, { stdin: Buffer.from('a\t1\n\n  \n\t\nb\t2\r\n\r\n') }), { code: 0 })
+  t.equal((await run('consume', topic, '--exit-at-end', '--format', '%k=%v|')).stdout, 'a=1|=|b=2|')
+})
+
 t.test(
   'text input stops at a line that is no text or has no key, and keeps the lines before it',
   async (t) => {
