@@ -202,7 +202,7 @@ const scenarios: Record<string, (t: Test, runNext: RunNext) => Promise<void>> = 
     const cluster = await filledCluster(t, 3)
     await Promise.all([cluster.loseDisk(2), cluster.loseDisk(3)])
     await cluster.node(1).stop()
-    const values = { DATA_DIR: cluster.node(1).dataDir }
+    const values = { DATA_DIR: cluster.node(1).dataDir, N: '1000000' }
     t.match(await runNext(values), 'orders')
     await runNext(values, '--yes')
     await cluster.start(1)
@@ -213,7 +213,7 @@ const scenarios: Record<string, (t: Test, runNext: RunNext) => Promise<void>> = 
   async 'A broker is fenced'(t) {
     const cluster = await filledCluster(t, 3)
     await cluster.kill(1, 2, 3)
-    await lograft(['cluster', 'recover', cluster.node(1).dataDir, '--yes'])
+    await lograft(['cluster', 'recover', cluster.node(1).dataDir, '--skip-offsets', '0', '--yes'])
     await cluster.start(1)
     for (const node of [cluster.node(2), cluster.node(3)]) {
       await t.rejects(node.start(), /is fenced/)

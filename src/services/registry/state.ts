@@ -67,6 +67,8 @@ export class RegistryState {
    */
   readonly #contexts = new Map<string, 'own ids' | 'shared ids'>()
   readonly #lastIds = new Map<string, number>()
+  /** The ids that are skipped in a context without schemas. */
+  #skippedIds = 0
   /** By subject or context; '' is the default context. */
   readonly configs = new Map<string, RegistryConfig>()
   readonly modes = new Map<string, Mode>()
@@ -78,9 +80,15 @@ export class RegistryState {
     return this.#bytesWithoutTexts + this.texts.heapBytes
   }
 
-  /** The highest id ever assigned in a context. Ids are never reused, even after their schema is deleted. */
+  /** The highest id ever assigned or skipped in a context. Ids are never reused, even after their schema is deleted. */
   lastId(idContext = defaultContext): number {
-    return this.#lastIds.get(idContext) ?? 0
+    return this.#lastIds.get(idContext) ?? this.#skippedIds
+  }
+
+  /** Skips ids in every context, because lost records may have assigned them. */
+  skipIds(count: number): void {
+    for (const [idContext, id] of this.#lastIds) this.#lastIds.set(idContext, id + count)
+    this.#skippedIds += count
   }
 
   /** The default context comes first. */
@@ -239,6 +247,7 @@ export class RegistryState {
     const maps = [this.#subjects, this.#contexts, this.#lastIds, this.configs, this.modes]
     for (const collection of [...maps, ...this.#indexes, this.texts]) collection.clear()
     this.#bytesWithoutTexts = 0
+    this.#skippedIds = 0
   }
 
   #setEntry<Value>(entries: Map<string, Value>, key: string, value: Value | null): void {

@@ -31,6 +31,9 @@ export interface SchemaStoreOptions {
  */
 export type Decide<Reply> = (state: RegistryState) => RegistryDecision<Reply>
 
+/** Ids have 31 bits, which a few gaps of the largest size would use up. */
+const skippedIdsMax = 1_000_000
+
 /** How far one incarnation of the topic has been applied. */
 interface Progress {
   readonly topicId: string | undefined
@@ -191,7 +194,7 @@ export class SchemaStore {
     if (end <= progress.offset) return
     await this.#applyAll(progress, log.read(progress.offset))
     // The last offsets may have no record, for example those of a transaction marker.
-    progress.offset = Math.max(progress.offset, end)
+    if (progress === this.#progress) this.#passGap(end)
   }
 
   /** Starts over if the topic's id has changed, because it was then deleted and created again. */
@@ -220,10 +223,21 @@ export class SchemaStore {
     for await (const record of records) {
       if (progress !== this.#progress) return
       if (record.offset < progress.offset) continue
+      this.#passGap(record.offset)
       this.#apply(record)
       progress.offset = record.offset + 1
       await this.#options.host.loopBudget.yieldIfSpent()
     }
+  }
+
+  /**
+   * Advances over offsets without records. `cluster recover` leaves such a gap in the place of lost records, each of which
+   * may have assigned an id that stored values still name. A single offset is a transaction's marker.
+   */
+  #passGap(end: number): void {
+    const missing = end - this.#progress.offset
+    if (missing > 1) this.state.skipIds(Math.min(missing, skippedIdsMax))
+    if (missing > 0) this.#progress.offset = end
   }
 
   #apply(record: RawRecord): void {

@@ -52,7 +52,9 @@ t.test('leadership is spread again after a recovery', async (t) => {
   const cluster = await startFilled(t)
   for (const id of [2, 3]) await cluster.loseDisk(id)
   await cluster.node(1).stop()
-  t.match(await lograft(['cluster', 'recover', cluster.node(1).dataDir, '--yes']), { code: 0 })
+  t.match(await lograft(['cluster', 'recover', cluster.node(1).dataDir, '--skip-offsets', '0', '--yes']), {
+    code: 0,
+  })
   await cluster.start(1)
   await untilLeaders(cluster, [1, 1, 1, 1, 1, 1])
   await cluster.start(2, 3)

@@ -97,6 +97,16 @@ export class Processes extends ProcessCluster {
     return { ...stored, schema: await response.json() }
   }
 
+  /** Registers a schema under its own subject, and resolves with its id. */
+  async register(type: string): Promise<number> {
+    let response = new Response()
+    await until('the registry responds', async () => {
+      response = await this.#registry(`/subjects/${type}/versions`, { schema: JSON.stringify(type) })
+      return response.status < 500
+    })
+    return ((await response.json()) as { id: number }).id
+  }
+
   /** Resolves with the offset. */
   produce(value: string, topic = 'orders'): Promise<number> {
     return this.withClient(

@@ -8,6 +8,7 @@ import { commandsFor, jsonLines, lograft } from '../cli/executable.ts'
 import { filled, Processes } from './processes.ts'
 
 const recover = (words: readonly string[], stdin = '') => lograft(['cluster', 'recover', ...words], { stdin })
+const reuse = ['--skip-offsets', '0']
 
 t.test('one survivor of three', async (t) => {
   const cluster = await new Processes(3).launch(t)
@@ -18,19 +19,20 @@ t.test('one survivor of three', async (t) => {
   await cluster.produce('only on 2 and 3')
   await cluster.kill(2, 3)
 
-  await t.test('nothing changes without a confirmation', async (t) => {
+  await t.test('nothing changes without a choice of offsets and a confirmation', async (t) => {
     const identity = () => readFileSync(`${dataDir}/identity.json`, 'utf8')
     const before = identity()
     const shown = await recover([dataDir, '--dry-run'])
     t.match(shown, { code: 0, stdout: /Lost, to be fenced: 2, 3\n/ })
     t.match(shown.stdout, /orders +0 +1 +offsets from 5 on +5\n/)
-    t.match(await recover([dataDir]), { code: 2, stderr: /nothing was changed.*--yes/ })
-    t.match(await recover([dataDir], 'no\n'), { code: 1, stderr: /not confirmed/ })
+    t.match(await recover([dataDir, '--yes']), { code: 2, stderr: /nothing was changed.*--skip-offsets/ })
+    t.match(await recover([dataDir, ...reuse]), { code: 2, stderr: /nothing was changed.*--yes/ })
+    t.match(await recover([dataDir, ...reuse], 'no\n'), { code: 1, stderr: /not confirmed/ })
     t.equal(identity(), before)
   })
 
   await t.test('old members serve until they reach the survivor, and then exit with a failure', async (t) => {
-    t.match(await recover([dataDir], 'yes\n'), {
+    t.match(await recover([dataDir, ...reuse], 'yes\n'), {
       code: 0,
       stderr: /start brokers 2, 3 with empty data directories/,
     })
@@ -102,4 +104,19 @@ t.test('two survivors on different machines, and a broker that returns with an e
   await cluster.untilInSync()
   t.strictSame(await cluster.contents(), filled)
   t.strictSame(await cluster.consume('gone'), ['b'])
+})
+
+t.test('with a gap, no new schema gets the id of a lost one', async (t) => {
+  const cluster = await new Processes(3).launch(t)
+  await cluster.fill()
+  await cluster.node(1).stop()
+  t.equal(await cluster.register('int'), 2)
+  for (const id of [2, 3]) await cluster.loseDisk(id)
+  t.match(await recover([cluster.node(1).dataDir, '--skip-offsets', '100', '--yes']), { code: 0 })
+  await cluster.start(1)
+  await cluster.start(2, 3)
+  t.equal(await cluster.register('long'), 102)
+  await cluster.untilInSync()
+  await cluster.node(1).stop()
+  t.equal(await cluster.register('string'), 103, 'the other brokers count the gap once')
 })

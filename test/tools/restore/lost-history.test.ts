@@ -90,7 +90,9 @@ t.test('after `cluster recover` from a survivor that was behind', { timeout }, a
   await upload('later', 3)
   await cluster.kill(2, 3)
   for (const id of [2, 3]) rmSync(cluster.node(id).dataDir, { recursive: true })
-  await follow((await lograft(['cluster', 'recover', cluster.node(1).dataDir, '--yes'])).stderr)
+  await follow(
+    (await lograft(['cluster', 'recover', cluster.node(1).dataDir, '--skip-offsets', '0', '--yes'])).stderr,
+  )
   t.equal(await offsetsOf('orders-recovered'), '0 1 2 3 4 5 6 ')
   await admin.restoreTopic('later')
   t.equal(await offsetsOf('later'), '0 1 ')

@@ -1,6 +1,7 @@
 /** `lograft cluster recover`: rebuilds a cluster from the data directories of its stopped survivors. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { messageOf } from '../../../base/errors.ts'
+import { isInternalTopic } from '../../../broker/partitions/internal-topics.ts'
 import { decodeText } from '../../../io/text-encoding.ts'
 import { ClusterRecovery } from '../../recovery/cluster-recovery.ts'
 import { checkInspection, type Inspection, inspect } from '../../recovery/inspection.ts'
@@ -36,6 +37,10 @@ export async function runClusterRecover(paths: readonly string[], flags: Recover
     await (flags.json === true ? printJson(planSummary(plan)) : printRecoveryPlan(plan))
     printMessage(adviceAfterRecovery(plan))
     if (flags.dryRun === true) return
+    if (flags.skipOffsets === undefined && !isResumed && reusesOffsets(plan))
+      throw new UsageError(
+        'nothing was changed, because records may be lost: pass --skip-offsets with more than any partition may have lost, or with 0 to use their offsets and schema ids again',
+      )
     await confirm('This cannot be undone.', flags)
     await recovery.apply()
     printMessage(nextSteps(plan, brokers))
@@ -124,17 +129,18 @@ export async function printRecoveryPlan(plan: RecoveryPlan): Promise<void> {
     await print(
       `partitions/${name} of broker ${nodeId} has records, but is not in that metadata, and is moved to orphans/.`,
     )
-  if (
-    plan.fork === undefined &&
-    partitions.some(
-      ({ topic, loss, endOffset, nextOffset }) =>
-        loss !== 'none' && nextOffset === endOffset && !topic.startsWith('__'),
-    )
-  )
+  if (plan.fork === undefined && reusesOffsets(plan))
     await print([
       '',
       'The offsets of lost records are used again, so a consumer that has read them may skip new records. --skip-offsets prevents that.',
     ])
+}
+
+function reusesOffsets({ partitions }: RecoveryPlan): boolean {
+  return partitions.some(
+    ({ topic, loss, endOffset, nextOffset }) =>
+      loss !== 'none' && nextOffset === endOffset && !isInternalTopic(topic),
+  )
 }
 
 /** The table has one line for each partition, and `--json` lists all holes. */

@@ -273,7 +273,7 @@ function addClusterRecover(cluster: Command): void {
     .option('--with <FILE>', 'the export of a survivor; may be repeated', values.collect)
     .option(
       '--skip-offsets <N>',
-      'leave a gap where records may be lost (default: 0)',
+      'the gap to leave; required if records may be lost',
       values.integer('A number of offsets', 0, 1_000_000_000),
     )
     .option('--dry-run', 'only show what may be lost')
