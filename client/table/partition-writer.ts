@@ -173,7 +173,7 @@ export class PartitionWriter {
         const { records, after } = await this.#preview(queued, before, drafts, guard)
         const growth = entryBytes(entryOf(key, after)) - entryBytes(entryOf(key, before))
         if (growth > Math.max(0, freeBytes)) throw tableFull(model)
-        if (records.length > 0 && topic.hazard !== null) throw topic.hazard
+        if (records.length > 0 && topic.writeRefusal !== null) throw topic.writeRefusal
         if (records.length > 0) drafts.texts.set(key.id, after)
         freeBytes -= growth
         for (const { value } of records) roundBytes += key.bytes.length + (value?.length ?? 0)

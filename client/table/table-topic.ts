@@ -30,6 +30,7 @@ export class TableTopic {
   readonly #cluster: Cluster
   readonly #settings: TableSettings
   #mayDescribeConfigs = true
+  #hasReadConfigs = false
   /** Whether the topic does not set an undo period, not even one of 0. */
   #lacksUndo = false
 
@@ -58,12 +59,23 @@ export class TableTopic {
     return this.#mayDescribeConfigs
   }
 
+  /** Why nothing may be written. Configs that were never read may be Kafka's defaults, which delete a record after a week. */
+  get writeRefusal(): TableFailed | null {
+    if (this.#hasReadConfigs) return this.hazard
+    return new TableFailed(
+      this.name,
+      'without DescribeConfigs it is unknown whether its topic would keep the write',
+      'allow this user DescribeConfigs on the topic, and open the table again',
+    )
+  }
+
   async readConfigs(): Promise<void> {
     if (!this.#mayDescribeConfigs) return
     const { name } = this
     try {
       const found = await describeConfigs(this.#cluster, { type: 'topic', name }, tableStorageConfigs)
       const configs: Configs = Object.fromEntries(found.map(({ name, value }) => [name, value ?? '']))
+      this.#hasReadConfigs = true
       this.hazard = hazardOf(this.#settings, configs)
       this.initialPartitions = Number(configs[initialPartitionsConfig]) || undefined
       this.#lacksUndo = !found.some((config) => config.name === undoConfig && config.source === 'topic')

@@ -160,6 +160,24 @@ test(
   quickCleaner,
 )
 
+test('a table that may not check its retention reads, and writes nothing', async (t, { client, cluster }) => {
+  const checked = await client.table(topic)
+  await checked.put('tea', 1)
+  cluster.faults.failRequests({ api: 'DescribeConfigs', error: 'TOPIC_AUTHORIZATION_FAILED' })
+  const unchecked = await client.table(topic)
+  await t.rejects(unchecked.put('tea', 2), { code: 'TABLE_FAILED', advice: /DescribeConfigs/ })
+  t.equal(unchecked.get('tea'), 1)
+  t.equal((await cluster.records(topic)).length, 1)
+})
+
+test('a table that has checked its retention outlasts a denial', async (t, { client, cluster, sleep }) => {
+  const prices = await client.table(topic)
+  const denial = cluster.faults.failRequests({ api: 'DescribeConfigs', error: 'TOPIC_AUTHORIZATION_FAILED' })
+  await denial.whenFired()
+  await sleep('1s')
+  await t.resolves(prices.put('tea', 1))
+})
+
 t.test('a user with only Read loads a table from its snapshot, and cannot write', async (t) => {
   await using cluster = await startCluster({
     security: {
