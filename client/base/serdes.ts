@@ -7,10 +7,11 @@ import { parseWithBigints } from '../../src/formats/json-numbers.ts'
 import type { RecordHeader } from '../../src/records/record.ts'
 import { describeValue } from './describe-value.ts'
 import { InvalidArgument, SerdeFailed } from './errors.ts'
-import { isPromise } from './is-promise.ts'
+import { andThen, isPromise } from './is-promise.ts'
 import { toJsonText } from './json-text.ts'
 import { checkBoolean, checkOptions } from './options.ts'
 import { isStandardSchema, parseWith, type StandardSchema } from './standard-schema.ts'
+import { findStripped, type StrippedSlot, strippedSlot } from './stripped-property.ts'
 
 export interface SerdeContext {
   readonly topic: string
@@ -89,7 +90,7 @@ export interface JsonOptions {
  * Serializes as JSON. `check` is a Standard Schema, as of zod or valibot, or a function that returns the value or
  * throws. A value is checked in the form that its readers get, so whatever is written can be read. Without `check`
  * the value is assumed to be a T, and the options may come first. Writing refuses what JSON would lose: a Set, a Map, a
- * RegExp, an Error, binary data, NaN and Infinity.
+ * RegExp, an Error, binary data, NaN and Infinity. It also refuses a property that `check` strips.
  */
 export function json<T>(
   check?: StandardSchema<T> | ((value: unknown) => T) | JsonOptions,
@@ -111,18 +112,43 @@ export function json<T>(
   checkBoolean('exactIntegers', exactIntegers)
   const fromText = (text: string): unknown => (exactIntegers ? parseWithBigints(text) : JSON.parse(text))
   const serde: Serde<T> = {
-    serialize(value) {
+    serialize(value, context?: SerdeContext) {
       const text = toJsonText(value, exactIntegers)
-      const checked = parse?.(fromText(text))
+      if (parse === undefined) return Buffer.from(text)
+      const onStripped = context?.isLookup === true ? undefined : refuseStripped
+      const checked = runCheck(parse, fromText(text), onStripped)
       return isPromise(checked) ? checked.then(() => Buffer.from(text)) : Buffer.from(text)
     },
-    deserialize(encoded) {
+    deserialize(encoded, context?: SerdeContext & { readonly [strippedSlot]?: StrippedSlot }) {
       const value = fromText(requireText(encoded))
-      return parse === undefined ? (value as T) : parse(value)
+      if (parse === undefined) return value as T
+      const slot = context?.[strippedSlot]
+      return runCheck(parse, value, slot && ((stripped) => Object.assign(slot, { stripped })))
     },
   }
   if (exactIntegers && parse === undefined) setKind(serde, 'plain-exact-json')
   return serde
+}
+
+/** Returns the check's output. @param onStripped gets the path of a property that the check has stripped */
+function runCheck<T>(
+  check: (value: unknown) => T | Promise<T>,
+  input: unknown,
+  onStripped: ((path: string) => void) | undefined,
+): T | Promise<T> {
+  if (onStripped === undefined) return check(input)
+  return andThen(check(input), (output) =>
+    andThen(findStripped(input, output, check), (path) => {
+      if (path !== null) onStripped(path)
+      return output
+    }),
+  )
+}
+
+function refuseStripped(path: string): never {
+  throw new SerdeFailed(
+    `its check strips the property ${path}: remove it, declare it, or let the check keep unknown properties`,
+  )
 }
 
 /** Allows null: for records without a key, and for topics with tombstones. */

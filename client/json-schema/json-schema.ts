@@ -9,6 +9,8 @@ import {
   type Validator,
 } from '../../src/formats/json-schema/json-validator.ts'
 import { InvalidArgument, SerdeFailed } from '../base/errors.ts'
+import { andThen } from '../base/is-promise.ts'
+import { toJsonText } from '../base/json-text.ts'
 import { type JsonOptions, json, requireText, type Serde, setKind } from '../base/serdes.ts'
 import { isStandardSchema, type StandardSchema } from '../base/standard-schema.ts'
 import {
@@ -78,8 +80,9 @@ function formatOf(
     return afterHeader(payload)
   }
   const write = (value: unknown): Buffer | Promise<Buffer> => {
-    const payload = serde.serialize(value, context) as Buffer | Promise<Buffer>
-    return Buffer.isBuffer(payload) ? frame(payload) : payload.then(frame)
+    // The registered schema alone decides which properties may be written, so the validator only has to read them.
+    const payload = Buffer.from(toJsonText(value, exactIntegers))
+    return andThen(isStandardSchema(schema) ? read(payload) : null, () => frame(payload))
   }
   let validateStored: Validator | undefined
   const readAndCheck: Read = (payload) => {

@@ -165,12 +165,15 @@ export class PartitionWriter {
       const before = drafts.read(key.id, stored?.text)
       // Only `put` and `delete` may drop the fields of a later schema, and a key that the round has deleted has none.
       const guard = call.write.isConditional && before !== undefined ? stored?.guard : undefined
+      const stripped = call.write.isConditional && !drafts.texts.has(key.id) ? stored?.stripped : undefined
       let decision: Decision
       try {
         if (reader.routingHazard !== null) throw reader.routingHazard
         const doubt = call.write.isConditional ? reader.doubtOf(key.id) : undefined
         if (doubt !== undefined) throw new KeyFailed(topic.name, doubt.why, doubt.advice)
         const { records, after } = await this.#preview(queued, before, drafts, guard)
+        if (stripped !== undefined && records.some(({ value }) => value !== null))
+          throw erasesProperty(topic.name, stripped)
         const growth = entryBytes(entryOf(key, after)) - entryBytes(entryOf(key, before))
         if (growth > Math.max(0, freeBytes)) throw tableFull(model)
         if (records.length > 0 && topic.writeRefusal !== null) throw topic.writeRefusal
@@ -362,5 +365,16 @@ function tableFull({ settings: { topic, bytesMax } }: TableModel): KafkaError {
     'BUFFER_EXHAUSTED',
     `table ${topic}: the state would exceed 90 % of ${bytesMax} bytes (bytesMax)`,
     { advice: 'delete keys, or raise bytesMax' },
+  )
+}
+
+function erasesProperty(topic: string, path: string): KafkaError {
+  return new KafkaError(
+    'SERDE_FAILED',
+    `table ${topic}: an update of the value would erase its property ${path}, which the serde's check strips`,
+    {
+      advice:
+        'let the check keep unknown properties. To drop this one, declare it as optional and leave it out of the new value, or use put',
+    },
   )
 }

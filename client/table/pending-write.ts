@@ -1,8 +1,9 @@
 import { onAbort } from '../base/abort.ts'
 import { Aborted, type KafkaError, OutcomeUnknown, TimedOut } from '../base/errors.ts'
+import type { Awaitable } from '../base/is-promise.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { NotWritten } from './table-errors.ts'
-import type { Awaitable, StateText } from './table-model.ts'
+import type { StateText } from './table-model.ts'
 import type { TableCallOptions } from './table-settings.ts'
 
 export interface Write {

@@ -6,12 +6,13 @@ import type { SeriesId } from '../../src/protocol/snapshot-series.ts'
 import type { RecordHeader } from '../../src/records/record.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { InvalidArgument } from '../base/errors.ts'
-import { isPromise } from '../base/is-promise.ts'
+import { type Awaitable, andThen, isPromise } from '../base/is-promise.ts'
 import { toJsonText } from '../base/json-text.ts'
 import { toBuffer } from '../base/record.ts'
 import { isSerdeOfKind, type Serde, type SerdeContext, string } from '../base/serdes.ts'
+import { type StrippedSlot, strippedSlot } from '../base/stripped-property.ts'
 import { partitionOfKey } from '../producer/partitioner.ts'
-import { type GuardContext, type GuardSlot, guardSlot } from '../registry/later-fields.ts'
+import { type GuardSlot, guardSlot } from '../registry/later-fields.ts'
 import { serialize } from '../typed/typed-records.ts'
 import { fromText, toCanonicalText, toText } from './state-text.ts'
 import type { TableSettings } from './table-settings.ts'
@@ -23,13 +24,6 @@ export interface EncodedKey {
   /** Identifies the key in memory: a string key itself, or the canonical text of any other. */
   readonly id: string
   readonly bytes: Buffer
-}
-
-/** Most serdes are synchronous most of the time, and a promise for each record would slow a start down. */
-export type Awaitable<T> = T | Promise<T>
-
-export function andThen<T, R>(value: Awaitable<T>, next: (value: T) => Awaitable<R>): Awaitable<R> {
-  return isPromise(value) ? Promise.resolve(value).then(next) : next(value as T)
 }
 
 /** @throws InvalidArgument if the application's function has returned a promise */
@@ -162,18 +156,20 @@ export class TableModel {
 
   /**
    * Returns the event or the latest value of a record.
-   * @param slot through which a serde with a registry guards the fields of a latest value
+   * @param slot through which a serde guards the fields of a latest value
    * @throws what the serde throws
    */
   decodeValue(
     value: Buffer | null,
     headers: readonly RecordHeader[] = [],
-    slot?: GuardSlot,
+    slot?: GuardSlot & StrippedSlot,
   ): Awaitable<unknown> {
     const { type, fold } = this.settings
     if (fold === null && value === null) return tombstone
-    const context: GuardContext = this.#contextOf('value', headers)
-    return type.value.deserialize(value, slot === undefined ? context : { ...context, [guardSlot]: slot })
+    const context = this.#contextOf('value', headers)
+    if (slot === undefined) return type.value.deserialize(value, context)
+    const guarding = { ...context, [guardSlot]: slot, [strippedSlot]: slot }
+    return type.value.deserialize(value, guarding)
   }
 
   /** Returns a key's state after a result of `decodeValue`. @throws what `evolve` throws */

@@ -14,6 +14,8 @@ export interface Entry {
   readonly text: string
   /** Set for a latest value that a later version of its schema has written. It holds the value's bytes. */
   readonly guard?: FieldGuard
+  /** The path of a property that the stored JSON has, and that the serde's check has stripped from `text`. */
+  readonly stripped?: string
 }
 
 /** What V8 needs for an entry, its slot in the Map, and the headers of two strings. */

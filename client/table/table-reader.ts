@@ -18,8 +18,9 @@ import {
   SerdeOptionMissing,
   TimedOut,
 } from '../base/errors.ts'
-import { isPromise } from '../base/is-promise.ts'
+import { type Awaitable, andThen, isPromise } from '../base/is-promise.ts'
 import type { Isolation } from '../base/offsets.ts'
+import type { StrippedSlot } from '../base/stripped-property.ts'
 import { TimeSlice } from '../base/time-slice.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { type ConsumerSettings, consumerSettingsOf } from '../consumer/consumer-settings.ts'
@@ -35,7 +36,7 @@ import { neededBy } from './event-writers.ts'
 import { Feed } from './feed.ts'
 import { KeyEncodings } from './key-encodings.ts'
 import { TableFailed } from './table-errors.ts'
-import { type Awaitable, andThen, type EncodedKey, type StateText, type TableModel } from './table-model.ts'
+import type { EncodedKey, StateText, TableModel } from './table-model.ts'
 import { type Entry, entryOf, entryOverheadBytes, type KeyDoubt, TablePartition } from './table-partition.ts'
 import type { TableStart } from './table-start.ts'
 import type { TableTopic } from './table-topic.ts'
@@ -434,7 +435,7 @@ export class TableReader {
           why: `the event at offset ${record.offset} of partition ${state.partition} needs version ${neededVersion}, and this table has only version ${model.settings.version}`,
           advice: `deploy version ${neededVersion} or a later one`,
         })
-      const slot: GuardSlot | undefined = isFolding ? undefined : {}
+      const slot: (GuardSlot & StrippedSlot) | undefined = isFolding ? undefined : {}
       return andThen(model.decodeValue(value, headers, slot), (event) => {
         const text =
           state.transitions === null
@@ -442,7 +443,9 @@ export class TableReader {
             : state.transitions.apply(key, before?.text, event, record, state.offset)
         const entry =
           before === undefined || text === undefined ? entryOf(key, text) : { key: before.key, text }
-        entries.set(key.id, entry && slot?.found ? { ...entry, guard: slot.found } : entry)
+        const guarded = entry && slot?.found ? { ...entry, guard: slot.found } : entry
+        const stripped = slot?.stripped
+        entries.set(key.id, guarded && stripped !== undefined ? { ...guarded, stripped } : guarded)
         if (text === undefined && !model.hasStringKeys)
           this.#deletedKeys.set(key.id, before?.key ?? key.bytes.toString('latin1'))
         // A latest value does not depend on the key's earlier records.

@@ -6,7 +6,7 @@ import { messageOf } from '../../src/base/errors.ts'
 import { CancellationScope } from '../base/cancellation-scope.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { asKafkaError, ClientClosed, InvalidArgument, KafkaError } from '../base/errors.ts'
-import { isPromise } from '../base/is-promise.ts'
+import { type Awaitable, isPromise } from '../base/is-promise.ts'
 import { mapConcurrently } from '../base/map-concurrently.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { Producer } from '../producer/producer.ts'
@@ -14,7 +14,7 @@ import type { Drafts } from './drafts.ts'
 import { PartitionWriter, type WriterContext } from './partition-writer.ts'
 import { PendingWrite, type Write } from './pending-write.ts'
 import { KeyFailed, NotWritten } from './table-errors.ts'
-import { type Awaitable, type EncodedKey, type StateText, synchronous, TableModel } from './table-model.ts'
+import { type EncodedKey, type StateText, synchronous, TableModel } from './table-model.ts'
 import { TableReader } from './table-reader.ts'
 import { TableSeries } from './table-series.ts'
 import {
@@ -431,8 +431,8 @@ export class ValueTable<V, I = V, K = string> extends Table<V, K> {
 
   /**
    * Like `EventTable.update`, but `decide` returns the new value, null to delete the key, or undefined to write nothing.
-   * It fails if it would erase a field that a later version of the value's registered schema has added. It needs
-   * lograft brokers.
+   * It fails if it would erase a field that a later version of the value's registered schema has added, or a
+   * property that the check of `json` strips. It needs lograft brokers.
    */
   async update(
     key: K,

@@ -37,7 +37,43 @@ for (const [name, serde] of Object.entries(serdes)) {
     t.match(await failure(() => serde.serialize({ lines: [{ count: 1 }, {} as never] }, context)), wrong)
     t.match(await failure(() => serde.deserialize(Buffer.from('{"lines":[{"count":1},{}]}'), context)), wrong)
   })
+
+  t.test(`a property that ${name} strips is read past, and never written`, async (t) => {
+    const order = { lines: [{ count: 1 }, { count: 2, card: '4111' }] }
+    t.match(await failure(() => serde.serialize(order, context)), {
+      code: 'SERDE_FAILED',
+      message: /strips the property lines\.1\.card/,
+    })
+    t.strictSame(await serde.deserialize(Buffer.from(JSON.stringify(order)), context), {
+      lines: [{ count: 1 }, { count: 2 }],
+    })
+  })
 }
+
+t.test('a property that the check keeps or transforms is written', async (t) => {
+  const renaming = z.object({ first_name: z.string().default('Ann') }).transform((one) => [one.first_name])
+  const checks: ((value: unknown) => unknown)[] = [
+    z.looseObject({}).parse,
+    z.record(z.string(), z.string()).transform((one) => new Map(Object.entries(one))).parse,
+    renaming.parse,
+    renaming.transform(([name]) => ({ name })).parse,
+    (value) => ({ wrapped: new Set([value]) }),
+    (value) => ({ wrapped: [value] }),
+    (value) => ({ name: Object.freeze(value as { first_name: string }).first_name }),
+    async (value) => {
+      const row = value as { first_name: unknown }
+      row.first_name = z.string().parse(row.first_name).length
+      return { length: row.first_name }
+    },
+  ]
+  for (const check of checks)
+    t.equal(String(await json(check).serialize({ first_name: 'Ann' }, context)), '{"first_name":"Ann"}')
+  const serde = json<unknown>(renaming.transform(([name]) => ({ name })))
+  for (const name of ['card', 'constructor', '__proto__'])
+    t.throws(() => serde.serialize({ first_name: 'Ann', [name]: 1 }, context), {
+      message: `property ${name}`,
+    })
+})
 
 t.test('readers get the output of the schema, with its type', async (t) => {
   const serde = json(z.object({ at: z.coerce.date() }))
