@@ -51,7 +51,7 @@ async function convert(file: string): Promise<void> {
     minifyWhitespace: true,
     lineLimit: 200,
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     // jest supports import() only with a flag.
     supported: { 'dynamic-import': false },
     define: { 'import.meta.url': 'importMetaUrl' },

@@ -27,7 +27,7 @@ export const forNode = {
   bundle: true,
   packages: 'external',
   platform: 'node',
-  target: 'node20',
+  target: 'node26',
   sourcemap: true,
   // Stack traces need only the positions.
   sourcesContent: false,

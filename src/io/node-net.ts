@@ -60,7 +60,7 @@ function adopted(accepted: net.Socket): ReadSocket {
   inner._handle = null
   const reader = new SharedRead()
   const options = { handle, onread: reader, writableHighWaterMark: highWaterBytes }
-  return { socket: new net.Socket(options as net.SocketConstructorOpts), reader }
+  return { socket: new net.Socket(options as unknown as net.SocketConstructorOpts), reader }
 }
 
 export class NodeNet implements Net {

@@ -27,7 +27,7 @@ export function serveThread<Task, Outcome>(handle: (task: Task, respond: Respond
     // Applications may start the exported lograft/client/compression-thread with `new Worker`. They pass no port,
     // and expect bare tasks and outcomes on `parentPort`.
     parentPort?.on('message', (task: Task) =>
-      handle(task, (outcome, transfer = []) => parentPort?.postMessage(outcome, transfer)),
+      handle(task, (outcome, transfer = []) => parentPort?.postMessage(outcome, [...transfer])),
     )
     return
   }
@@ -35,7 +35,7 @@ export function serveThread<Task, Outcome>(handle: (task: Task, respond: Respond
   // uses the fallbacks, as under --jitless. A Node without zstd of its own has no fallback for it.
   if (isAddressSpaceLimited && 'zstd' in process.versions) Reflect.deleteProperty(globalThis, 'WebAssembly')
   const post: Respond<ThreadResponse<Outcome>> = (response, transfer = []) =>
-    port.postMessage(response, transfer)
+    port.postMessage(response, [...transfer])
   port.on('message', ({ id, task }: ThreadRequest<Task>) =>
     handle(task, (outcome, transfer) => post({ id, outcome }, transfer)),
   )

@@ -75,7 +75,7 @@ export class WorkerThread<Task, Outcome> implements Thread<Task, Outcome> {
     const started = this.#start()
     if (started === null || started.state === 'late') return Promise.resolve(null)
     const id = this.#nextId++
-    started.port.postMessage({ id, task } satisfies ThreadRequest<Task>, transfer)
+    started.port.postMessage({ id, task } satisfies ThreadRequest<Task>, [...transfer])
     started.worker.ref()
     return new Promise((resolve) => this.#waiting.set(id, resolve))
   }

@@ -229,7 +229,7 @@ export class ScriptedBroker {
     }
     let buffered = Buffer.alloc(0)
     let order = Promise.resolve()
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       buffered = Buffer.concat([buffered, chunk])
       // Kafka's socket.request.max.bytes, which the first bytes of a TLS handshake exceed.
       if (buffered.length >= 4 && buffered.readInt32BE(0) > 100 * 1024 * 1024) socket.destroy()

@@ -98,9 +98,9 @@ export class BrokerLiveness {
   #check(): void {
     const member = this.#member
     if (member === null || this.#isSessionEnding) return
+    const { raft } = member
     for (const { session, epoch, role } of this.#promises) {
       if (session !== this.#session) continue
-      const { raft } = member
       assert.ok(
         raft.role === role && raft.epoch === epoch,
         `${member.id} promised to be ${role} in epoch ${epoch}, and is ${raft.role} in epoch ${raft.epoch}`,

@@ -19,7 +19,10 @@ export async function fetchOverHttp(input: string | URL | Request, init?: Reques
     })
     const content = Buffer.concat(await response.toArray())
     const { statusCode: status = 0, statusMessage: statusText = '', headersDistinct } = response
-    const headers = Object.entries(headersDistinct).map(([name, values = []]) => [name, values.join(', ')])
+    const headers = Object.entries(headersDistinct).map(([name, values = []]): [string, string] => [
+      name,
+      values.join(', '),
+    ])
     const result = new Response(bodilessStatuses.includes(status) ? null : content, {
       status,
       statusText,
