@@ -55,10 +55,7 @@ export class Installation {
   /** @param versions of the dependencies: what a user gets today, or those of the checkout's lock file */
   async install(versions: 'newest' | 'locked' = 'newest'): Promise<void> {
     await this.#pack()
-    // Newer versions of light-my-request, a dependency of fastify, need a package that requires Node 22. Without this
-    // override, `npm install --engine-strict` would fail on Node 20.
-    const manifest = { overrides: { 'light-my-request': '6.6' } }
-    writeFiles(this.#application, { 'package.json': JSON.stringify(manifest) })
+    writeFiles(this.#application, { 'package.json': '{}' })
     // npm keeps the entries that the tarball needs, and prunes the rest.
     if (versions === 'locked')
       cpSync(join(root, 'package-lock.json'), join(this.#application, 'package-lock.json'))

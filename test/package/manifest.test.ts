@@ -30,11 +30,6 @@ t.test('dependencies are caret ranges, so that users get fixes and no duplicates
   )
 })
 
-t.test("light-my-request is optional with fastify's range, so that Yarn 1 installs on Node 20", async (t) => {
-  const fastify = JSON.parse(read('node_modules/fastify/package.json')) as Manifest
-  t.equal(manifest.optionalDependencies['light-my-request'], fastify.dependencies['light-my-request'])
-})
-
 t.test('every package that users need supports the oldest Node that lograft does', async (t) => {
   const semver = createRequire(join(root, 'node_modules/fastify/'))('semver') as {
     minVersion(range: string): object

@@ -98,9 +98,5 @@ t.test('attw finds the right types for every entry point and module resolution',
 t.test('every shipped file of code is loaded, and every dependency', { skip }, async (t) => {
   const { unreachable, packages, dependencies } = shippedCode(installation.path)
   t.strictSame(unreachable, [])
-  // It is declared only for Yarn 1 (manifest.test.ts).
-  t.strictSame(
-    packages,
-    dependencies.filter((name) => name !== 'light-my-request'),
-  )
+  t.strictSame(packages, dependencies)
 })

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { extract } from 'tar'
+import { extractSync } from 'tar'
 import { newDirectory } from './directory.ts'
 import type { Owner } from './process-cluster.ts'
 
@@ -13,7 +13,7 @@ export function unpack(owner: Owner, commit: string, name: string): string {
   const cwd = newDirectory(owner)
   const file = join(archives, `${commit}.tar.gz`)
   // The files get the present time, so that a test does not depend on the age of the archive.
-  extract({ file, cwd, sync: true, strict: true, noMtime: true }, [name])
+  extractSync({ file, cwd, strict: true, noMtime: true }, [name])
   const directory = join(cwd, name)
   if (!existsSync(directory)) throw new Error(`${file} has no directory '${name}'`)
   return directory

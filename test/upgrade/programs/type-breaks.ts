@@ -14,7 +14,7 @@ import {
   SymbolFlags,
   type Type,
   TypeFlags,
-} from 'typescript/unstable/sync'
+} from 'typescript/sync'
 import { root } from '../../runner/tiers.ts'
 
 /** The declaration file of each import specifier. */
@@ -44,7 +44,7 @@ export function compareDeclarations(released: EntryPoints, current: EntryPoints)
   const api = new API({ cwd: directory })
   try {
     const { program, checker } = found(
-      api.updateSnapshot({ openProjects: [config] }).getProject(config),
+      api.createSnapshot({ openProjects: [config] }).getConfiguredProject(config),
       config,
     )
     const exportsOf = (entryPoints: EntryPoints) =>
@@ -159,7 +159,7 @@ class Comparison {
   #isSameContainer(source: Type, target: Type): boolean {
     const [from, to] = [source, target].map((type) => {
       const generic = type.isTypeReference() ? type.getTarget() : type
-      if (generic.isTupleType()) return `[${generic.elementFlags.join()}]`
+      if (generic.isTupleType()) return `[${generic.getTarget().elementFlags.join()}]`
       return isOwnObject(generic) ? undefined : generic.getSymbol()?.name
     })
     return from !== undefined && (to === from || to === `Readonly${from}`)
