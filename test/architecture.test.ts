@@ -394,7 +394,9 @@ t.test("code that may run in jest's sandbox uses isError, not instanceof Error",
 t.test('the command line prints only through terminal.ts, which escapes each line', async (t) => {
   const files = sources.filter(({ path }) => /^src\/tools\/(?!cli\/terminal\.ts)/.test(path))
   const matching = (pattern: RegExp) => files.filter(({ code }) => pattern.test(code)).map(({ path }) => path)
-  t.same(matching(/\bstd(out|err)\.write\b|\bconsole\.(log|error)\b/), [])
+  // It refuses an old Node, on which terminal.ts might not load.
+  const entry = 'src/tools/cli/bundle-entry.ts'
+  t.same(matching(/\bstd(out|err)\.write\b|\bconsole\.(log|error)\b/), [entry])
   t.same(matching(/\bprint(Message|Warning)?\(\s*[`'"].*\\n/), [], 'a line feed would be printed as \\x0a')
 })
 

@@ -16,6 +16,7 @@
  *   declared-cluster.ts           starts a cluster with a file of topics, schemas and seed records
  *   records.ts, settled.ts, cluster-clock.ts, checkpoint.ts, kit-store.ts, faults/, security/   one feature each
  */
+import { oldNodeFault } from '../../io/runtime.ts'
 import { type Cluster, launchCluster } from './cluster.ts'
 import { type ClusterOptions, checkClusterOptions } from './options.ts'
 import { nodePlatform } from './platform.ts'
@@ -58,6 +59,7 @@ export { ClusterTimeout, type TimeoutOptions } from './waits.ts'
  * use; DataFolderRefused and Faulted when `dataDir` cannot be used; DeclarationError with the line of `file`
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
+  if (oldNodeFault !== null) throw new Error(oldNodeFault)
   checkClusterOptions('startCluster', options)
   const platform = nodePlatform(options)
   if (options.file === undefined) return await launchCluster(options, platform)

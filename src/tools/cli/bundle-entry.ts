@@ -4,8 +4,13 @@
  * code cache (docs/internals/client-and-tools.md#packaging). Every other command loads the few modules that it needs.
  */
 import { loadCachedScript } from '../../io/code-cache.ts'
+import { oldNodeFault } from '../../io/runtime.ts'
 import type * as Program from './program.ts'
 
+if (oldNodeFault !== null) {
+  console.error(oldNodeFault)
+  process.exit(1)
+}
 const words = process.argv.slice(2)
 const script =
   words[0] === 'start'

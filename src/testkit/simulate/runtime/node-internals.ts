@@ -8,6 +8,7 @@ import { Agent, type AgentOptions, type ClientRequest, ServerResponse } from 'no
 import { type AddressInfo, Server } from 'node:net'
 import timers from 'node:timers'
 import { createDeflate } from 'node:zlib'
+import { oldNodeFault } from '../../../io/runtime.ts'
 import { nodeProcess } from './node-process.ts'
 
 type Callback = (...args: unknown[]) => void
@@ -209,6 +210,7 @@ let isChecked = false
 /** @throws Error that names what this version of Node lacks */
 export function checkNodeInternals(): void {
   if (isChecked || !isNode) return
+  if (oldNodeFault !== null) throw new Error(oldNodeFault)
   const missing = missingInternals()
   if (missing.length > 0)
     throw new Error(
