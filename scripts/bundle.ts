@@ -8,7 +8,6 @@ import { basename } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build, type Plugin } from 'esbuild'
 import { directImports } from './direct-imports.ts'
-import { embeddedZstd, zstdNotice } from './embedded-zstd.ts'
 import { licensesOf } from './licenses.ts'
 import { forNode, root } from './packages.ts'
 
@@ -78,7 +77,7 @@ const [webConsole, entries] = await Promise.all([
     ],
     outdir: 'build/bundle',
     chunkNames: 'chunks/[name]-[hash]',
-    plugins: [inlinePackages, embeddedZstd('as-fallback'), directImports],
+    plugins: [inlinePackages, directImports],
     metafile: true,
     splitting: true,
     format: 'esm',
@@ -93,7 +92,7 @@ const [webConsole, entries] = await Promise.all([
     // The command maps its stack traces to the sources, so nobody reads this copy.
     minifyWhitespace: true,
     lineLimit: 200,
-    // Node 20 has no stable import() for a script of node:vm.
+    // Node has no stable import() for a script of node:vm.
     supported: { 'dynamic-import': false },
     define: { 'import.meta.url': 'importMetaUrl' },
     banner: { js: '(function (module, require, importMetaUrl) { "use strict";' },
@@ -101,4 +100,4 @@ const [webConsole, entries] = await Promise.all([
   }),
 ])
 const licenses = [webConsole, entries].map(({ metafile }) => licensesOf(metafile, root))
-writeFileSync(new URL('../bundle/LICENSES.txt', import.meta.url), [...licenses, zstdNotice].join('\n---\n\n'))
+writeFileSync(new URL('../bundle/LICENSES.txt', import.meta.url), licenses.join('\n---\n\n'))

@@ -5,7 +5,6 @@
 import { execFileSync } from 'node:child_process'
 import { join, posix, relative } from 'node:path'
 import { build } from 'esbuild'
-import { embeddedZstd } from './embedded-zstd.ts'
 import { createPackage, forNode, manifestOf, root, write } from './packages.ts'
 
 const name = 'lograft-client'
@@ -64,7 +63,6 @@ const { outputFiles } = await build({
   // The files are built for the checkout and written to the package, so that their maps name paths inside it.
   outdir: 'build/bundle',
   write: false,
-  plugins: [embeddedZstd('always')],
   splitting: true,
   format: 'esm',
 })

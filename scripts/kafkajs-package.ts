@@ -5,7 +5,6 @@
 import { join, posix } from 'node:path'
 import { build, type Plugin } from 'esbuild'
 import * as errors from '../client/kafkajs/errors.ts'
-import { embeddedZstd } from './embedded-zstd.ts'
 import { createPackage, forNode, root, write } from './packages.ts'
 
 const output = join(root, 'build/kafkajs')
@@ -113,7 +112,7 @@ const selfContained: Plugin = {
   name: 'self-contained',
   setup(bundler) {
     bundler.onLoad({ filter: /base[/\\]native\.js$/ }, () => ({
-      contents: 'export const loadNative = () => null',
+      contents: 'export const loadNative = () => null, runtimeRequire = null',
     }))
   },
 }
@@ -133,7 +132,7 @@ await build({
   format: 'cjs',
   sourcemap: false,
   define: { 'import.meta.url': 'undefined' },
-  plugins: [selfContained, embeddedZstd('always')],
+  plugins: [selfContained],
 })
 for (const [path, exports] of Object.entries(modules)) writeModule(`src/${path}.js`, exports)
 writeModule('index.js', main)

@@ -4,7 +4,6 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { BuildOptions } from 'esbuild'
 import { removeDirectorySync } from '../src/io/node-remove.ts'
-import { zstdNotice } from './embedded-zstd.ts'
 
 export interface EntryPoint {
   readonly types: { readonly import: string; readonly default: string }
@@ -51,7 +50,6 @@ export function createPackage(directory: string, manifest: object, copies: Recor
   const { license, engines } = manifestOf(root)
   removeDirectorySync(directory)
   write(join(directory, 'package.json'), `${JSON.stringify({ ...manifest, license, engines }, null, 2)}\n`)
-  write(join(directory, 'LICENSES.txt'), zstdNotice)
   for (const [source, target] of Object.entries({ LICENSE: 'LICENSE', ...copies }))
     write(join(directory, target), readFileSync(join(root, source)))
 }

@@ -32,8 +32,8 @@ export function serveThread<Task, Outcome>(handle: (task: Task, respond: Respond
     return
   }
   // A WebAssembly memory reserves up to 8 GiB. If that fails, Node 26 ends the thread instead of throwing, so the thread
-  // uses the fallbacks, as under --jitless. A Node without zstd of its own has no fallback for it.
-  if (isAddressSpaceLimited && 'zstd' in process.versions) Reflect.deleteProperty(globalThis, 'WebAssembly')
+  // uses the fallbacks, as under --jitless.
+  if (isAddressSpaceLimited) Reflect.deleteProperty(globalThis, 'WebAssembly')
   const post: Respond<ThreadResponse<Outcome>> = (response, transfer = []) =>
     port.postMessage(response, [...transfer])
   port.on('message', ({ id, task }: ThreadRequest<Task>) =>

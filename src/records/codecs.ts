@@ -1,13 +1,13 @@
 /**
  * The codecs of record batches. They compress the records and not the header. Native code is loaded at first
- * use, and each codec also has an implementation in TypeScript or WebAssembly.
+ * use, and each codec that zlib lacks also has an implementation in TypeScript.
  */
 import { ExpandedTooLarge } from './errors.ts'
 import { compressGzip, expandGzip, expandSingleGzipMember } from './gzip.ts'
 import { compressLz4, expandLz4, expandProducedLz4, lz4Implementation } from './lz4-frame.ts'
 import { type Allocate, allocateScratch } from './scratch.ts'
 import { compressSnappy, expandSnappy, isSingleSnappyStream, snappyImplementation } from './snappy.ts'
-import { compressZstd, expandProducedZstd, expandZstd, zstdImplementation } from './zstd.ts'
+import { compressZstd, expandProducedZstd, expandZstd } from './zstd.ts'
 import { zstdFrames } from './zstd-frame.ts'
 
 /** Named as in `compression.type`, at the index that a batch's attributes hold. */
@@ -107,6 +107,6 @@ export function codecImplementations(): Record<Exclude<Codec, 'none'>, string> {
     gzip: 'zlib',
     snappy: snappyImplementation(),
     lz4: lz4Implementation(),
-    zstd: zstdImplementation(),
+    zstd: 'zlib',
   }
 }

@@ -1,4 +1,4 @@
-/** Reads the files of @bokuweb/zstd-wasm. In the packages, scripts/embedded-zstd.ts adds a copy of them to this module. */
+/** Reads the files of @bokuweb/zstd-wasm. */
 import { readFileSync } from 'node:fs'
 import { runtimeRequire } from '../base/native.ts'
 

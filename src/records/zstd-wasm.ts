@@ -1,6 +1,6 @@
 /**
- * zstd in WebAssembly, for Node before 22.15, whose zlib does not support it, and to validate batches where
- * c-decoders.ts cannot.
+ * A zstd decoder in WebAssembly, which validates batches where c-decoders.ts cannot. It refuses damaged Huffman
+ * streams that zlib accepts, and that some clients could not read.
  *
  * The functions of the package are not used: it starts asynchronously, allocates whatever size a frame
  * declares, and does not check that the allocation succeeded. Instead its module is compiled here at first
@@ -17,8 +17,6 @@ interface ZstdModule {
   _malloc(size: number): number
   _free(address: number): void
   _ZSTD_isError(result: number): number
-  _ZSTD_compressBound(size: number): number
-  _ZSTD_compress(to: number, capacity: number, from: number, size: number, level: number): number
   _ZSTD_decompress(to: number, capacity: number, from: number, size: number): number
   init(bytes: Uint8Array): void
   /** Emscripten's hook, which gets the imports and returns the instance synchronously. */
@@ -37,7 +35,7 @@ const keepBytesMax = 64 * 1024 * 1024
 let loaded: ZstdModule | null = null
 let isAvailable: boolean | undefined
 
-/** False where WebAssembly is turned off. */
+/** False where WebAssembly is turned off or has no address space, or the package is missing. */
 export function hasZstdWasm(): boolean {
   try {
     isAvailable ??= 'WebAssembly' in globalThis && Boolean(load())
@@ -45,19 +43,6 @@ export function hasZstdWasm(): boolean {
     isAvailable = false
   }
   return isAvailable
-}
-
-/** @param level -7 to 22; by default the library's 3 */
-export function compressZstdWasm(bytes: Buffer, level = 3): Buffer {
-  const zstd = load()
-  const capacity = zstd._ZSTD_compressBound(bytes.length)
-  const compressed = withMemory(zstd, bytes, capacity, allocateNew, (to, from) => {
-    const size = zstd._ZSTD_compress(to, capacity, from, bytes.length, level)
-    return zstd._ZSTD_isError(size) === 0 ? size : null
-  })
-  if (compressed === null)
-    throw new Refused('UNKNOWN_SERVER_ERROR', `zstd could not compress at level ${level}`)
-  return compressed
 }
 
 /** Decompresses one frame into at most `capacity` bytes, which are allocated. Returns null when it holds more. */
@@ -122,10 +107,8 @@ function load(): ZstdModule {
     }
   }
   zstd.init(code)
-  if (failures.length > 0) {
-    const advice = 'Use Node 22.15 or newer, or under ulimit -v start Node with --disable-wasm-trap-handler'
-    throw new Refused('UNKNOWN_SERVER_ERROR', `zstd cannot be loaded: ${messageOf(failures[0])}. ${advice}`)
-  }
+  if (failures.length > 0)
+    throw new Refused('UNKNOWN_SERVER_ERROR', `zstd cannot be loaded: ${messageOf(failures[0])}`)
   loaded = zstd
   return zstd
 }

@@ -1,4 +1,4 @@
-/** zstd, from Node's zlib since 22.15, and in WebAssembly before. */
+/** zstd from Node's zlib, and stricter decoders for what producers send. */
 
 import * as zlib from 'node:zlib'
 import { isError, messageOf } from '../base/errors.ts'
@@ -6,14 +6,7 @@ import { cZstd } from './c-decoders.ts'
 import { CorruptPayload, ExpandedTooLarge } from './errors.ts'
 import { type Allocate, allocateNew, allocateScratch } from './scratch.ts'
 import { blockSizeMax, type ZstdFrame, zstdFrames } from './zstd-frame.ts'
-import { compressZstdWasm, expandZstdWasm, hasZstdWasm } from './zstd-wasm.ts'
-
-/** The functions of zlib that Node 20 does not have. */
-interface ZlibZstd {
-  zstdCompressSync(bytes: Buffer, options: { params?: Record<number, number> }): Buffer
-  zstdDecompressSync(bytes: Buffer, options: { maxOutputLength: number }): Buffer
-  constants: { ZSTD_c_compressionLevel: number }
-}
+import { expandZstdWasm, hasZstdWasm } from './zstd-wasm.ts'
 
 /**
  * Clients write a single frame. Empty frames take 9 bytes, and creating a decoder for 100,000 of them would
@@ -23,27 +16,17 @@ const framesMax = 1000
 /** Streaming decoders refuse a larger window by default (ZSTD_WINDOWLOG_LIMIT_DEFAULT). */
 const windowBytesMax = 2 ** 27
 
-const native: ZlibZstd | null = 'zstdDecompressSync' in zlib ? (zlib as unknown as ZlibZstd) : null
-
-export function zstdImplementation(): 'zlib' | 'wasm' {
-  return native === null ? 'wasm' : 'zlib'
-}
-
 /** @param level -7 to 22; by default the library's 3 */
 export function compressZstd(bytes: Buffer, level?: number): Buffer {
-  if (native === null) return compressZstdWasm(bytes, level)
-  const params = level === undefined ? {} : { [native.constants.ZSTD_c_compressionLevel]: level }
-  return native.zstdCompressSync(bytes, { params })
+  const params = level === undefined ? {} : { [zlib.constants.ZSTD_c_compressionLevel]: level }
+  return zlib.zstdCompressSync(bytes, { params })
 }
 
 /** Decompresses one frame into at most `capacity` bytes. Returns null when it holds more. */
 type FrameDecoder = (frame: Buffer, capacity: number, allocate: Allocate) => Buffer | null
 
-const expandStoredFrame: FrameDecoder =
-  native === null ? expandZstdWasm : (frame, capacity) => expandZlib(native, frame, capacity)
-
 /** Decompresses all frames into new memory, as Java and the command-line tool do. */
-export function expandZstd(bytes: Buffer, maxBytes: number, decode = expandStoredFrame): Buffer {
+export function expandZstd(bytes: Buffer, maxBytes: number, decode: FrameDecoder = expandZlib): Buffer {
   return expandFrames(bytes, zstdFrames(bytes), maxBytes, decode, allocateNew)
 }
 
@@ -64,7 +47,7 @@ export function expandProducedZstd(bytes: Buffer, frames: readonly ZstdFrame[], 
     (records.length > blockSizeMax && !library?.limitsBlocks)
   // The WebAssembly build also accepts a few damaged Huffman streams, which zlib decodes to different bytes.
   const isInDoubt = mayExceedBuffers || library === null
-  if (isInDoubt && native !== null && !expandZstd(bytes, maxBytes).equals(records)) {
+  if (isInDoubt && !expandZstd(bytes, maxBytes).equals(records)) {
     throw new CorruptPayload('zstd', 'decoders disagree about its content')
   }
   return records
@@ -98,10 +81,10 @@ function expandFrames(
 }
 
 /** Returns null when there is more than `capacity`. */
-function expandZlib(zstd: ZlibZstd, frame: Buffer, capacity: number): Buffer | null {
+function expandZlib(frame: Buffer, capacity: number): Buffer | null {
   try {
     // zlib requires a positive bound.
-    const expanded = zstd.zstdDecompressSync(frame, { maxOutputLength: Math.max(1, capacity) })
+    const expanded = zlib.zstdDecompressSync(frame, { maxOutputLength: Math.max(1, capacity) })
     return expanded.length > capacity ? null : expanded
   } catch (cause) {
     if (isError(cause) && 'code' in cause && cause.code === 'ERR_BUFFER_TOO_LARGE') return null

@@ -36,15 +36,10 @@ t.test('a project can override fastify, and can update it', { timeout }, async (
   t.match(output, 'subjects: []')
 })
 
-t.test(
-  'the bundle has copies of only the libraries of the console and of simulate, and of zstd',
-  async (t) => {
-    const licenses = readFileSync(join(installation.path, 'build/bundle/LICENSES.txt'), 'utf8')
-    t.strictSame(licenses.match(/^\S+(?= \d\S* \(.*\)$)/gm), [
-      ...['@fontsource-variable/inter', 'diff', 'jsonc-parser', 'preact', 'uplot'],
-      ...['acorn', 'cjs-module-lexer'],
-      '@bokuweb/zstd-wasm',
-    ])
-    t.match(licenses, /zstd-wasm.*Permission is hereby granted.*Meta Platforms.*Redistributions in binary/s)
-  },
-)
+t.test('the bundle has copies of only the libraries of the console and of simulate', async (t) => {
+  const licenses = readFileSync(join(installation.path, 'build/bundle/LICENSES.txt'), 'utf8')
+  t.strictSame(licenses.match(/^\S+(?= \d\S* \(.*\)$)/gm), [
+    ...['@fontsource-variable/inter', 'diff', 'jsonc-parser', 'preact', 'uplot'],
+    ...['acorn', 'cjs-module-lexer'],
+  ])
+})

@@ -27,14 +27,11 @@ t.test('threads without address space are refused, and do not abort the process'
 })
 
 t.test('zstd without address space is not called corrupt', async (t) => {
-  const script = `import { expandZstd } from ${source('records/zstd.js')}
+  const script = `import { expandProduced } from ${source('records/codecs.js')}
     const bytes = Buffer.from('${compressZstd(Buffer.from('intact')).toString('hex')}', 'hex')
-    try { console.log(String(expandZstd(bytes, 100))) } catch (error) { console.log(error.message) }`
-  t.match(run('ulimit -v 8000000', script).stdout, /^intact|zstd cannot be loaded.*memory/)
-  t.equal(
-    run('ulimit -v 8000000; export NODE_OPTIONS=--disable-wasm-trap-handler', script).stdout,
-    'intact\n',
-  )
+    console.log(String(expandProduced('zstd', bytes, 100).records))`
+  for (const flags of ['', '--no-addons'])
+    t.equal(run(`ulimit -v 8000000; export NODE_OPTIONS=${flags}`, script).stdout, 'intact\n')
 })
 
 t.test("the log goes where pm2's cluster mode collects it", async (t) => {

@@ -16,7 +16,7 @@ import { compressLz4, expandLz4, nativeLz4 } from '../../src/records/lz4-frame.t
 import { compressSnappy, expandSnappy, nativeSnappy } from '../../src/records/snappy.ts'
 import { typescriptSnappy } from '../../src/records/snappy-block.ts'
 import { compressZstd, expandZstd } from '../../src/records/zstd.ts'
-import { compressZstdWasm, expandZstdWasm } from '../../src/records/zstd-wasm.ts'
+import { expandZstdWasm } from '../../src/records/zstd-wasm.ts'
 import fc from '../support/fast-check.ts'
 import { chance, fixture, line, noise, text } from './plain.ts'
 
@@ -58,7 +58,7 @@ const coders: Coder[] = [
   {
     name: 'zstd wasm',
     codec: 'zstd',
-    compress: (bytes) => compressZstdWasm(bytes),
+    compress: (bytes) => compressZstd(bytes),
     expand: (bytes, maxBytes) => expandZstd(bytes, maxBytes, expandZstdWasm),
   },
 ]
@@ -359,7 +359,7 @@ t.test('says what each codec runs on', async (t) => {
     gzip: 'zlib',
     snappy: /^(native|typescript)$/,
     lz4: /^(native|typescript)$/,
-    zstd: /^(zlib|wasm)$/,
+    zstd: 'zlib',
   })
 })
 

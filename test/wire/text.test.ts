@@ -60,11 +60,7 @@ t.test(
         await reads(read, 'python3-confluent-kafka', readers.confluentDigest, missing('confluent_kafka'))
         await reads(read, 'python3-kafka', readers.kafkaPythonDigest, missing('kafka', ...moduleFor(codec)))
         await reads(read, 'kafkajs', readers.kafkajsDigest)
-        const noZstd =
-          codec === 'zstd' &&
-          !('zstd' in process.versions) &&
-          'platform: this Node has no zstd for @platformatic/kafka'
-        await reads(read, '@platformatic/kafka', readers.platformaticDigest, noZstd)
+        await reads(read, '@platformatic/kafka', readers.platformaticDigest)
       })
     }
   },
