@@ -27,7 +27,6 @@ const cases: Record<string, Case> = {
     error: /export named 'hidden'/,
   },
   'module format': { source: "import './code.txt'", error: /Unknown file extension/ },
-  'import.meta.main': { source: "if (!import.meta.main) throw new Error('not main')", error: /not main/ },
   'missing preload': {
     source: '',
     options: { env: { NODE_OPTIONS: '-r /app/tracing.js' } },
@@ -77,7 +76,6 @@ t.test('the table of the reference has a row for each case', (t) => {
 })
 
 for (const [name, { options, error, alwaysFails }] of Object.entries(cases)) {
-  if (name === 'import.meta.main' && 'main' in import.meta) continue
   t.test(name, async (t) => {
     const scenario: Scenario = async ({ start, sleep }) => {
       await (await start('program', path(`${name}.mjs`), options)).restart()

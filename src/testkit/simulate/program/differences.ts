@@ -9,7 +9,6 @@ export type Leniency =
   | 'missing import attribute'
   | 'undetected export'
   | 'module format'
-  | 'import.meta.main'
   | 'missing preload'
 
 /** Features of Node that the simulation cannot reproduce. */

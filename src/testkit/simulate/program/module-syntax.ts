@@ -24,10 +24,6 @@ const defaultName = '_$default'
 /** What precedes the parameters of an anonymous function. */
 const functionHead = /^(?:[\w\s*]|\/\/[^\r\n]*|\/\*.*?\*\/)*/s
 
-/** Matches the import keyword `assert`, which acorn cannot parse. Node 22 replaced the keyword with `with`. */
-const importAssertion = /((?:\bfrom|\bimport)\s*(?:'[^']*'|"[^"]*")[ \t]*)assert(?=\s*\{)/g
-export const acceptsImportAssertions = Number.parseInt(process.versions.node, 10) < 22
-
 /** An export of a different module. */
 export interface ImportedName {
   readonly specifier: string
@@ -54,13 +50,7 @@ export interface ModuleSyntax {
 
 /** @throws SyntaxError */
 export function rewriteModule(source: string): ModuleSyntax {
-  try {
-    return new Rewriter(source, 'module').rewrite()
-  } catch (error) {
-    const respelled = source.replace(importAssertion, '$1with  ')
-    if (respelled === source || !acceptsImportAssertions) throw error
-    return new Rewriter(respelled, 'module').rewrite()
-  }
+  return new Rewriter(source, 'module').rewrite()
 }
 
 /** Rewrites `import()` in CommonJS. @throws SyntaxError */

@@ -16,7 +16,7 @@ import {
 import { type Differences, type Leniency, nodeError } from './differences.ts'
 import { EsModule } from './es-module.ts'
 import { type Importable, ValueModule, type ValueSource } from './importable.ts'
-import { acceptsImportAssertions, type ImportAttributes, rewriteScript } from './module-syntax.ts'
+import { type ImportAttributes, rewriteScript } from './module-syntax.ts'
 import { createNamespace, type Getter } from './namespace.ts'
 import type { NodeOptions } from './node-options.ts'
 import { ancestorsOf, byPath, isTypeScript } from './paths.ts'
@@ -56,11 +56,6 @@ interface NamedExports {
    */
   readonly isPartial: boolean
 }
-
-const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
-/** Node added the export 'module.exports' in 23.1, and `import.meta.main` in 22.18 and 24.2. */
-const exportsModuleExports = major >= 24 || (major === 23 && minor >= 1)
-const hasMetaMain = major >= 25 || (major === 24 && minor >= 2) || (major === 22 && minor >= 18)
 
 export class Modules {
   /** `require.cache`. */
@@ -264,23 +259,20 @@ export class Modules {
     const target = this.#targets.find(specifier, importer, 'import')
     const isJson =
       target.kind === 'file' ? target.file.endsWith('.json') : target.kind === 'text' && target.isJson
-    const code = acceptsImportAssertions ? 'ERR_IMPORT_ASSERTION_TYPE' : 'ERR_IMPORT_ATTRIBUTE'
     const subject = `'${specifier}' imported from ${importer}`
     if (Object.keys(others).length > 0 || (type !== undefined && type !== 'json')) {
-      const unsupported = Object.keys(others).length > 0 ? 'ERR_IMPORT_ATTRIBUTE' : code
       throw nodeError(
-        `${unsupported}_UNSUPPORTED`,
+        'ERR_IMPORT_ATTRIBUTE_UNSUPPORTED',
         `${subject} has an unsupported import attribute`,
         TypeError,
       )
     }
     if (type === 'json' && !isJson && target.kind !== 'value') {
-      const suffix = acceptsImportAssertions ? 'FAILED' : 'TYPE_INCOMPATIBLE'
-      throw nodeError(`${code}_${suffix}`, `${subject} is not of type "json"`, TypeError)
+      throw nodeError('ERR_IMPORT_ATTRIBUTE_TYPE_INCOMPATIBLE', `${subject} is not of type "json"`, TypeError)
     }
     if (type === undefined && isJson) {
       const error = nodeError(
-        `${code}_MISSING`,
+        'ERR_IMPORT_ATTRIBUTE_MISSING',
         `${subject} needs an import attribute of type "json"`,
         TypeError,
       )
@@ -366,7 +358,7 @@ export class Modules {
     }
     const names = this.#options.outside(() => namedExportsOf(file, resolve))
     names.push(...loads.flatMap((load) => Object.keys(Object(load()))))
-    if (exportsModuleExports) names.push('module.exports')
+    names.push('module.exports')
     return { names, isPartial: loads.length > 0 }
   }
 
@@ -385,28 +377,17 @@ export class Modules {
   }
 
   #metaOf(url: string, file: string | null): { readonly url: string } {
-    const { entry, differences } = this.#options
+    const { entry } = this.#options
     const importer = file ?? entry
     const resolve = (specifier: string): string => {
       if (isBuiltin(specifier)) return specifier.replace(/^(node:)?/, 'node:')
       if (/^\.{0,2}\//.test(specifier) || URL.canParse(specifier)) return new URL(specifier, url).href
       return this.#targets.locate(specifier, importer, !this.#isCompiled(importer))
     }
-    const main = (): boolean | undefined => {
-      const isMain = url === fileTarget(entry).id
-      if (hasMetaMain || this.#isCompiled(importer)) return isMain
-      if (differences.isStrict || !isMain) return undefined
-      differences.tolerate(
-        'import.meta.main',
-        new Error(`${file} reads it, but Node ${major}.${minor} lacks it`),
-      )
-      return true
-    }
     // Node defines these properties in alphabetical order.
     const meta: object = Object.create(null)
     if (file !== null) Object.assign(meta, { dirname: dirname(file), filename: file })
-    Object.defineProperty(meta, 'main', { get: main, enumerable: hasMetaMain, configurable: true })
-    return Object.assign(meta, { resolve, url })
+    return Object.assign(meta, { main: url === fileTarget(entry).id, resolve, url })
   }
 
   #namespaceOf(module: Importable): object {
@@ -442,8 +423,7 @@ export class Modules {
   #inScope<Kind extends Compiled>(compiled: Kind, file: string): ReturnType<Kind['inScope']> {
     const { process, global } = this.#options.scope
     const dynamicImport: DynamicImport = async (specifier, options) => {
-      const given = Object(options) as Partial<Record<'with' | 'assert', ImportAttributes>>
-      const attributes = given.with ?? (acceptsImportAssertions ? given.assert : undefined) ?? {}
+      const attributes = (Object(options) as { with?: ImportAttributes }).with ?? {}
       return this.#namespaceOf(await this.#import(String(specifier), file, attributes))
     }
     Object.assign(dynamicImport, { rewrite: rewriteScript })

@@ -31,15 +31,6 @@ interface Handler {
   onResponseError(controller: Controller, error: Error): void
 }
 
-/** The handler of `fetch` up to Node 24. */
-interface LegacyHandler {
-  onConnect(abort: Controller['abort']): void
-  onHeaders(status: number, rawHeaders: Buffer[], resume: () => void, text: string): void
-  onData(chunk: Buffer): boolean | undefined
-  onComplete(trailers: Buffer[]): void
-  onError(error: Error): void
-}
-
 /** undici's defaults: for an idle connection, and for the headers and each part of the body. */
 const keepAliveMs = 4000
 const responseTimeoutMs = 300_000
@@ -51,15 +42,12 @@ export class FetchDispatcher {
   readonly #plain = new http.Agent({ keepAlive: true, timeout: keepAliveMs })
   readonly #secure = new https.Agent({ keepAlive: true, timeout: keepAliveMs })
 
-  dispatch(
-    { origin, path, method, headers, body }: DispatchOptions,
-    handler: Handler | LegacyHandler,
-  ): boolean {
+  dispatch({ origin, path, method, headers, body }: DispatchOptions, handler: Handler): boolean {
     const [send, agent] = origin.startsWith('https:')
       ? [httpsRequest, this.#secure]
       : [httpRequest, this.#plain]
     const request = send(origin, { path, method, headers, agent, timeout: responseTimeoutMs })
-    relay(request, 'onConnect' in handler ? upgraded(handler) : handler)
+    relay(request, handler)
     if (body === null || typeof body === 'string' || ArrayBuffer.isView(body)) request.end(body)
     else {
       if (!request.hasHeader('content-length')) request.setHeader('transfer-encoding', 'chunked')
@@ -111,19 +99,6 @@ function relay(request: ClientRequest, handler: Handler): void {
     )
   })
   handler.onRequestStart(controller)
-}
-
-function upgraded(legacy: LegacyHandler): Handler {
-  return {
-    onRequestStart: ({ abort }) => legacy.onConnect(abort),
-    onResponseStart: ({ rawHeaders, resume }, status, _, text) =>
-      legacy.onHeaders(status, rawHeaders, resume, text),
-    onResponseData: (controller, chunk) => {
-      if (legacy.onData(chunk) === false) controller.pause()
-    },
-    onResponseEnd: () => legacy.onComplete([]),
-    onResponseError: (_, error) => legacy.onError(error),
-  }
 }
 
 /** node:http reports an early end of the connection as a reset without a system call; undici has an error for it. */

@@ -15,7 +15,7 @@ export function installHttp(overrides: Overrides, network: VirtualNetwork, watch
   overrides.onRestore(() => network.freeParsers())
 }
 
-/** From Node 22 on, the HTTP parser does not pass on what a 'data' listener throws. A tick lets it fail the seed. */
+/** Node's HTTP parser does not pass on what a 'data' listener throws. A tick lets it fail the seed. */
 function reportListenerErrors(overrides: Overrides): void {
   const realPush = Reflect.get(IncomingMessage.prototype, 'push') as (...args: unknown[]) => boolean
   overrides.set(IncomingMessage.prototype, 'push', function push(this: IncomingMessage, ...args: unknown[]) {
