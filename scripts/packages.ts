@@ -1,9 +1,8 @@
 /** What the builds of lograft, lograft-client and lograft-kafkajs share. */
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { BuildOptions } from 'esbuild'
-import { removeDirectorySync } from '../src/io/node-remove.ts'
 
 export interface EntryPoint {
   readonly types: { readonly import: string; readonly default: string }
@@ -48,7 +47,7 @@ export function write(file: string, content: string | Uint8Array): void {
  */
 export function createPackage(directory: string, manifest: object, copies: Record<string, string>): void {
   const { license, engines } = manifestOf(root)
-  removeDirectorySync(directory)
+  rmSync(directory, { recursive: true, force: true })
   write(join(directory, 'package.json'), `${JSON.stringify({ ...manifest, license, engines }, null, 2)}\n`)
   for (const [source, target] of Object.entries({ LICENSE: 'LICENSE', ...copies }))
     write(join(directory, target), readFileSync(join(root, source)))

@@ -28,7 +28,7 @@ export function patientFetch(fetch: HttpFetch): HttpFetch {
       return await send()
     } catch (error) {
       const { name, cause } = (error ?? {}) as FetchFailure
-      // Node 26 wraps the errors of the addresses once more than Node 20.
+      // Node wraps the errors of the addresses twice. The `fetch` of an application may wrap them once.
       const errors = cause?.errors ?? cause?.cause?.errors
       // No address has connected, so nothing was sent, and any request can be repeated.
       if (errors?.some(({ code, syscall }) => code === 'ETIMEDOUT' && syscall === 'connect'))

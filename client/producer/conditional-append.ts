@@ -90,7 +90,7 @@ export class ConditionalAppend {
     this.#id = Buffer.from(digits() + digits() + digits())
     const now = clock.now()
     const contents = records.map((record, i) => {
-      // On Node 20, adding a property after a spread makes every access to the copy slow.
+      // Adding a property after a spread can make every access to the copy slow.
       const content = toRecordContent(Object.assign({}, record, { topic }), now, cluster)
       return i === 0 ? withId(content, this.#id) : content
     })

@@ -121,7 +121,7 @@ class TypedSender<T extends TopicTypes> {
     const declared = declaredType(this.#topics, topic)
     const key = serialize(declared, { topic, part: 'key' }, fields.key)
     const value = serialize(declared, { topic, part: 'value' }, given)
-    // A literal and a loop are several times faster than a spread on Node 20.
+    // A literal and a loop keep a slow spread off the path of every record.
     const record: Record<string, unknown> = { topic, key, value }
     for (const name in fields)
       if (name !== 'topic' && name !== 'key' && name !== 'value' && name !== omitted)

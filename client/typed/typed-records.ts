@@ -107,7 +107,7 @@ interface RecordExtras {
   state?: object
 }
 
-/** Names each field, because adding `raw` to a spread copy takes three times as long on Node 20. */
+/** Names each field, because adding `raw` to a spread copy can be slow. */
 function typedCopy<R>(record: ConsumerRecord & RecordExtras, key: unknown, value: unknown): R {
   const { topic, partition, offset, timestamp, headers, deliveryCount, state } = record
   const typed: Record<string, unknown> = { topic, partition, offset, timestamp, key, value, headers }

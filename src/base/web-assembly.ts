@@ -24,7 +24,7 @@ export function instantiate<Exports>(code: Uint8Array, imports: Imports = {}): {
 }
 
 /**
- * Allocates a buffer that begins at a page of the system, for which Node 20 has no API. A resizable ArrayBuffer does too,
+ * Allocates a buffer that begins at a page of the system, for which Node has no API. A resizable ArrayBuffer does too,
  * but V8 gives each slice of one a hidden class of its own. @throws where Node cannot run WebAssembly
  */
 export function alignedBuffer(bytes: number): Buffer {

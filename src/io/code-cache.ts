@@ -2,13 +2,12 @@
  * Loads a script with the bytecode that an earlier process has compiled for it. The cache is code too, so it lies next
  * to the script, and only its owner may write it. Without a usable cache the script is compiled as usual.
  */
-import { accessSync, constants, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { accessSync, constants, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { Script } from 'node:vm'
 import zlib from 'node:zlib'
-import { removeFileSync } from './node-remove.ts'
 import { runtime } from './runtime.ts'
 
 /** What the script evaluates to. */
@@ -22,9 +21,9 @@ export interface CachedScript<Exports> {
 
 const checksumBytes = 4
 
-/** Returns null on a runtime without V8's code cache, and on Node 21, 22.0 and 22.1, which lack `zlib.crc32`. */
+/** Returns null on a runtime without V8's code cache. */
 export function loadCachedScript<Exports>(url: URL): CachedScript<Exports> | null {
-  if (runtime !== 'Node' || typeof zlib.crc32 !== 'function') return null
+  if (runtime !== 'Node') return null
   const filename = fileURLToPath(url)
   const cachePath = `${filename}.${process.arch}-${process.versions.v8}.cache`
   const source = readFileSync(filename)
@@ -62,7 +61,7 @@ function writeCache(path: string, sourceChecksum: number, script: Script): void 
       writeFileSync(temporary, Buffer.concat([data, checksum]), { flag: 'wx', mode: 0o644 })
       renameSync(temporary, path)
     } finally {
-      removeFileSync(temporary)
+      rmSync(temporary, { force: true })
     }
   } catch {
     // The installation is read-only or the disk is full. The next start only takes longer.

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
-import { availableParallelism, totalmem } from 'node:os'
+import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 
 /** The limit that is assumed when it cannot be read: the default on macOS, the lowest among common systems. */
@@ -57,17 +57,4 @@ export function givenNodeFlags(): string {
 export function heapFlagBytes(): number | null {
   const megabytes = Number([...givenNodeFlags().matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1])
   return megabytes * 2 ** 20 || null
-}
-
-/**
- * The cores that this process may use. Node 20 ignores the CPU quota of a container.
- * @source cpu.max in Linux's cgroup-v2.rst: "$MAX $PERIOD", where "max" is no limit
- */
-export function coreLimit(): number {
-  try {
-    const [quota, period] = readFileSync('/sys/fs/cgroup/cpu.max', 'utf8').split(' ')
-    return Math.min(availableParallelism(), Math.ceil(Number(quota) / Number(period)) || Infinity)
-  } catch {
-    return availableParallelism()
-  }
 }

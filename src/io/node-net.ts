@@ -20,7 +20,7 @@ const lookup = sharedLookup((host, options, callback) => dns.lookup(host, option
  */
 const sharedBytes = Buffer.allocUnsafeSlow(256 * 1024)
 
-/** What an accepted socket buffers before `write` returns false. Each slow client holds it, and Node 22 has 64 KiB. */
+/** What an accepted socket buffers before `write` returns false. Each slow client holds it, and Node's default is 64 KiB. */
 export const highWaterBytes = 16 * 1024
 
 export class SharedRead {

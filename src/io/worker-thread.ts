@@ -228,7 +228,7 @@ export function startBlockingThread(
   }
 }
 
-/** The address space that a thread reserves: 0.9 GB on Node 20 and 1 GB on Node 26. The rest is a margin for the heaps. */
+/** The address space that a thread reserves is 1 GB on Node 26. The rest is a margin for the heaps. */
 const threadAddressBytes = 1.5 * 2 ** 30
 /** These threads may not have reserved their address space yet. */
 const starting = new Set<Worker>()

@@ -12,9 +12,6 @@ const headerSize = 10
 const trailerSize = 8
 const ratioMax = 1032
 
-/** Node 21, 22.0 and 22.1 lack it. */
-const crc32 = (zlib as Partial<typeof zlib>).crc32
-
 /** @param level 1 to 9; by default zlib's 6 */
 export function compressGzip(bytes: Buffer, level?: number): Buffer {
   return zlib.gzipSync(bytes, { ...(level !== undefined && { level }), chunkSize: chunkSize(bytes.length) })
@@ -58,8 +55,7 @@ export function expandSingleGzipMember(
   try {
     const { buffer, engine } = zlib.inflateRawSync(deflated, options) as unknown as Inflated
     if (buffer.length !== size || engine.bytesWritten !== deflated.length) return null
-    if (crc32 === undefined) return expandGzip(bytes, size)
-    return crc32(buffer) === bytes.readUInt32LE(bytes.length - trailerSize) ? buffer : null
+    return zlib.crc32(buffer) === bytes.readUInt32LE(bytes.length - trailerSize) ? buffer : null
   } catch {
     return null
   }

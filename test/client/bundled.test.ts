@@ -51,7 +51,7 @@ const common = {
   bundle: true,
   platform: 'node',
   logLevel: 'silent',
-  target: 'node20',
+  target: 'node26',
 } as const
 
 t.test('bundled into one file: compresses on the event loop', async (t) => {
@@ -69,7 +69,7 @@ for (const extension of ['js', 'mjs'])
     `bundled as .${extension} by the documented command: loads Avro, and compresses on a thread`,
     async (t) => {
       const [, command] = /`(esbuild app\.js .*?)`/.exec(readFileSync('docs/reference/client.md', 'utf8'))!
-      const line = `node_modules/lograft/node_modules/.bin/${command} --target=node20 --out-extension:.js=.${extension} --outdir=${extension}`
+      const line = `node_modules/lograft/node_modules/.bin/${command} --target=node26 --out-extension:.js=.${extension} --outdir=${extension}`
       await run('sh', ['-c', line], { cwd: directory })
       t.equal(await play(`${extension}/app.${extension}`, 'gzip'), 'function\n2000 true\n')
     },

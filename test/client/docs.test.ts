@@ -51,7 +51,7 @@ t.test('the examples in docs/client.md', async (t) => {
     const local = code
       .replaceAll('127.0.0.1:9092', broker.bootstrap)
       .replaceAll('http://127.0.0.1:8081', registry.url)
-    // Plain JavaScript runs as it stands, so its syntax must be that of Node 20.
+    // Plain JavaScript runs as it stands, so its syntax must be that of Node.
     writeFileSync(join(directory, file), local)
     // Also write a TypeScript copy, so that the compiler checks the types of a JavaScript example too.
     writeFileSync(join(directory, file.replace('.mjs', '.mts')), local)

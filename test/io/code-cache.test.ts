@@ -16,8 +16,8 @@ function installation(t: Test) {
       import url from 'node:url'
       ${setup}
       const script = (await import(${JSON.stringify(loader)})).loadCachedScript(url.pathToFileURL(process.argv[1]))
-      script?.saveCache()
-      process.stdout.write(script?.exports ?? 'not loaded')`
+      script.saveCache()
+      process.stdout.write(script.exports)`
     return spawnSync(process.execPath, ['--input-type=module', '-e', source, file], { encoding: 'utf8' })
       .stdout
   }
@@ -58,9 +58,4 @@ t.test('whatever the umask, only its owner can write the cache', async (t) => {
   rmSync(cache)
   t.equal(load('process.umask(0)'), 'first')
   t.equal(statSync(cache).mode & 0o777, 0o644)
-})
-
-t.test('the script is not loaded where zlib has no crc32, as in Node 22.1', async (t) => {
-  const { load } = installation(t)
-  t.equal(load("delete (await import('node:zlib')).default.crc32"), 'not loaded')
 })

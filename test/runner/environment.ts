@@ -16,6 +16,6 @@ export const environment: NodeJS.ProcessEnv = {
   TAP: '1',
   TAP_TIMEOUT: `${defaultTimeoutMs / 1000}`,
   // Node reads these certificates when a process is launched (nodejs.org/api/cli.html#node_extra_ca_certsfile),
-  // which on Node 20 can take longer than the rest of the start. Tests of TLS bring their own.
+  // which can take longer than the rest of the start. Tests of TLS bring their own.
   NODE_EXTRA_CA_CERTS: undefined,
 }

@@ -38,8 +38,6 @@ if (isMainThread && /\.test\.[jt]s$/.test(process.argv[1])) {
   if (process.env.LOGRAFT_EXECUTABLE === undefined && isBuildStale())
     execSync('npm run compile --silent', { cwd, stdio: ['ignore', 2, 2] })
   const { environment } = await import(`${root}build/test/runner/environment.js`)
-  // Before Node 22, loading tap resets TAP_TYPE_STRIP_ONLY, which keeps ts-node out of those threads and forks.
-  await import('tap')
   for (const [name, value] of Object.entries(environment)) {
     if (value === undefined) delete process.env[name]
     else process.env[name] = value

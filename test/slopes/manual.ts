@@ -27,7 +27,7 @@ async function compile(code: string, { http }: Stage): Promise<Example> {
   const source = `${imports.join('\n')}\nexport default async (newClient, console, process) => {\n${body}\n}`
   return (
     await import(
-      `data:text/javascript,${encodeURIComponent(transformSync(source, { loader: 'ts', target: 'node20' }).code)}`
+      `data:text/javascript,${encodeURIComponent(transformSync(source, { loader: 'ts', target: 'node26' }).code)}`
     )
   ).default
 }

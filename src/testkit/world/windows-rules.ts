@@ -1,6 +1,6 @@
 /**
- * A disk that refuses what Windows refuses under Node 20. Later versions free the name of a removed file at once,
- * on NTFS only.
+ * A disk that refuses what Windows refuses. Only NTFS frees the name of a removed file at once, so the rules are those
+ * of the other file systems.
  * @source fs.c for Windows of libuv; the documentation of MoveFileExW, DeleteFileW and FlushFileBuffers
  */
 import { ForwardingDisk } from '../../io/forwarding-disk.ts'

@@ -7,7 +7,7 @@ import { bucketAddressOf } from '../../../src/remote/stores/s3/open-s3.ts'
 import { bucketUrlOf } from '../../../src/remote/stores/s3/s3-client.ts'
 import { isolatedAwsEnv } from '../../support/s3-servers.ts'
 
-Object.assign(process.env, isolatedAwsEnv, { AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true' })
+Object.assign(process.env, isolatedAwsEnv)
 
 const { disk } = nodeWorld()
 const regions =

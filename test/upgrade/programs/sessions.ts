@@ -148,7 +148,7 @@ function moduleOf({ language, code }: Block): string {
     "import { Client } from 'lograft/client'\nawait using client = new Client({ bootstrap: '127.0.0.1:9092' })\n"
   return transformSync(code.includes('new Client(') ? code : client + code, {
     loader: 'ts',
-    target: 'node20',
+    target: 'node26',
   }).code
 }
 

@@ -42,8 +42,6 @@ const agentVariables = [
 ]
 
 function loadProviderPackage(): ProviderPackage | null {
-  // On Node 20 the SDK would print a notice about its future releases among the broker's JSON logs.
-  process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true'
   return loadNative<ProviderPackage>(
     '@aws-sdk/credential-provider-node',
     ({ defaultProvider }) => defaultProvider !== undefined,

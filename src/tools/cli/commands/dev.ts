@@ -1,11 +1,10 @@
 /** `lograft dev`: runs a local cluster of broker processes until it receives a signal. */
-import { mkdtempSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { messageOf } from '../../../base/errors.ts'
 import { NodeClock } from '../../../io/node-clock.ts'
 import { NodeDisk } from '../../../io/node-disk.ts'
-import { removeDirectorySync } from '../../../io/node-remove.ts'
 import { type DevBroker, DevCluster } from '../../supervisor/dev-cluster.ts'
 import { CallFailed } from '../../supervisor/ipc-channel.ts'
 import type { BrokerEnding, ReadyBroker } from '../../supervisor/messages.ts'
@@ -93,7 +92,7 @@ function temporaryDirectory(): string {
 /** Retries for a second, because a scanner may hold a file, and after a second signal the brokers may still create some. */
 function removeTemporary(path: string, triesLeft = 10): void {
   try {
-    removeDirectorySync(path)
+    rmSync(path, { recursive: true, force: true })
   } catch (error) {
     if (triesLeft === 0) {
       printMessage(

@@ -1,6 +1,6 @@
 /** `lograft snapshot ...` */
 
-import { createReadStream, createWriteStream, existsSync, renameSync, statSync } from 'node:fs'
+import { createReadStream, createWriteStream, existsSync, renameSync, rmSync, statSync } from 'node:fs'
 import { devNull } from 'node:os'
 import { pipeline } from 'node:stream/promises'
 import {
@@ -12,7 +12,6 @@ import {
 } from '../../../../client/client.ts'
 import { readSavedKey } from '../../../../client/internal.ts'
 import { messageOf } from '../../../base/errors.ts'
-import { removeFileSync } from '../../../io/node-remove.ts'
 import { defaultName, seriesLabel } from '../../../protocol/snapshot-series.ts'
 import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
 import { CommandError } from '../errors.ts'
@@ -258,7 +257,7 @@ async function writeFile(
     await pipeline(content, createWriteStream(target), { signal })
     if (!isSpecial) renameSync(target, file)
   } catch (error) {
-    if (!isSpecial && existsSync(target)) removeFileSync(target)
+    if (!isSpecial && existsSync(target)) rmSync(target, { force: true })
     if (signal.aborted) throw new CommandError(`interrupted: ${file} is unchanged`)
     throw toFileError(file, 'written', error)
   }

@@ -5,13 +5,13 @@ import {
   readdirSync,
   readFileSync,
   renameSync,
+  rmSync,
   unlinkSync,
   writeFileSync,
 } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import { messageOf } from '../../../base/errors.ts'
 import type { Environment } from '../../../config/properties.ts'
-import { removeFileSync } from '../../../io/node-remove.ts'
 import { decodeText } from '../../../io/text-encoding.ts'
 import { CommandError, UsageError } from '../errors.ts'
 
@@ -89,7 +89,7 @@ export class ContextDirectory {
         writeFileSync(temporary, text, { mode: 0o600, flag: 'wx', flush: true })
         renameSync(temporary, path)
       } finally {
-        removeFileSync(temporary)
+        rmSync(temporary, { force: true })
       }
     })
   }

@@ -1,12 +1,11 @@
 /** What the supervisor does in the data directory of its host. */
 import { randomBytes } from 'node:crypto'
-import { renameSync, writeFileSync } from 'node:fs'
+import { renameSync, rmSync, writeFileSync } from 'node:fs'
 import { messageOf } from '../../../base/errors.ts'
 import type { BrokerEvent } from '../../../base/event.ts'
 import { furtherBrokerDirectory, furtherBrokersDirectory } from '../../../broker/storage/host-directory.ts'
 import { DataFolderRefused, directoryInUse, readIdentity } from '../../../broker/storage/identity.ts'
 import type { Settings } from '../../../config/settings.ts'
-import { removeFileSync } from '../../../io/node-remove.ts'
 import type { Disk } from '../../../io/world.ts'
 import { firstIdOf } from '../../supervisor/layout.ts'
 import type { BrokerOptions } from '../start-options.ts'
@@ -58,7 +57,7 @@ export function securePeerPorts(settings: Settings, secretDirectory: string): vo
   if (settings.get('lograft.peer.secret.file') !== '') return
   const path = `${secretDirectory}/secret`
   // Each start has a new secret, because a copy of the directory may have exposed the last one.
-  removeFileSync(path)
+  rmSync(path, { force: true })
   writeFileSync(path, randomBytes(32).toString('hex'), { mode: 0o600, flag: 'wx' })
   settings.set('lograft.peer.secret.file', path, 'flag')
 }

@@ -1,11 +1,12 @@
 /** `lograft start --brokers N`: runs several brokers under a supervisor until it receives a signal. */
 
+import { availableParallelism } from 'node:os'
 import { defaultHostName, idStride } from '../../../base/hosts.ts'
 import { furtherBrokerIds, furtherBrokersDirectory } from '../../../broker/storage/host-directory.ts'
 import { readIdentity } from '../../../broker/storage/identity.ts'
 import { NodeClock } from '../../../io/node-clock.ts'
 import { NodeDisk } from '../../../io/node-disk.ts'
-import { coreLimit, memoryLimit } from '../../../io/node-limits.ts'
+import { memoryLimit } from '../../../io/node-limits.ts'
 import { automaticCount, sortStored } from '../../supervisor/layout.ts'
 import type { BrokerEnding } from '../../supervisor/messages.ts'
 import { Supervisor } from '../../supervisor/supervisor.ts'
@@ -41,7 +42,10 @@ function hasOwnPeerPort(options: BrokerOptions): boolean {
 function sizeOf(options: BrokerOptions): { readonly count: number; readonly storedIds: readonly number[] } {
   const storedIds = orStartFailure(options, () => furtherBrokerIds(new NodeDisk(), options.dataDir))
   if (options.brokers !== 'auto') return { count: options.brokers, storedIds }
-  return { count: automaticCount({ cores: coreLimit(), memoryBytes: memoryLimit() }, storedIds), storedIds }
+  return {
+    count: automaticCount({ cores: availableParallelism(), memoryBytes: memoryLimit() }, storedIds),
+    storedIds,
+  }
 }
 
 /** @throws StartFailed, CommandError */
