@@ -1,5 +1,4 @@
 /** What happens to the cluster, and what is counted meanwhile. */
-import { groupBy } from '../../src/base/maps.ts'
 import { hostOf } from '../../test/support/machine.ts'
 import type { Sample, Scenario } from '../benchmark.ts'
 import { Load } from './load.ts'
@@ -105,7 +104,7 @@ async function restartInTurn(cluster: RackedCluster): Promise<Sample> {
   const { ids, clock } = cluster
   let servingMs = 0
   cluster.meter.reset()
-  for (const rack of groupBy(ids, rackOf).values()) {
+  for (const rack of Map.groupBy(ids, rackOf).values()) {
     while (rack.length > 0) {
       const step = rack.splice(0, Math.ceil(ids.length / 10))
       const startMs = clock.monotonic()

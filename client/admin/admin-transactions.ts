@@ -1,6 +1,5 @@
 /** Calls about transactions: their states at the coordinators, and what partitions know of them (KIP-664). */
 
-import { groupBy } from '../../src/base/maps.ts'
 import { DescribeProducers } from '../../src/protocol/apis/describe-producers.ts'
 import { DescribeTransactions } from '../../src/protocol/apis/describe-transactions.ts'
 import { InitProducerId } from '../../src/protocol/apis/init-producer-id.ts'
@@ -122,7 +121,7 @@ export function openTransactions(
   partitions: readonly TopicPartition[],
 ): Promise<OpenTransaction[]> {
   return cluster.retryUntilTopicExists('producers of partitions', async () => {
-    const byLeader = groupBy(await withRoutes(cluster, partitions), ({ route }) => route.leader)
+    const byLeader = Map.groupBy(await withRoutes(cluster, partitions), ({ route }) => route.leader)
     const lists = await Promise.all([...byLeader].map(([leader, list]) => producersAt(cluster, leader, list)))
     return lists.flat()
   })

@@ -1,7 +1,6 @@
 /** Tells the planner what a client can learn of a cluster's hosts, drains and disks. */
 
 import { countHosts, hostOf } from '../../src/base/hosts.ts'
-import { groupBy } from '../../src/base/maps.ts'
 import { sumOf } from '../../src/base/sum.ts'
 import { type DiskUsage, diskBudget, noSpace } from '../../src/planner/disk-budget.ts'
 import { type PlanBroker, Tally } from '../../src/planner/layout.ts'
@@ -49,7 +48,7 @@ export function planBrokers(
     for (const replica of partitions) stored.add(`${nodeId} ${partitionName(replica)}`, replica.bytes)
   // A host has yet to receive what its replicas lacked when the disks were read.
   const incoming = new Tally<string | number>()
-  const reporting = groupBy(
+  const reporting = Map.groupBy(
     logDirs.filter(({ totalBytes }) => totalBytes > 0),
     ({ nodeId }) => nodeId,
   )

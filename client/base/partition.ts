@@ -1,5 +1,4 @@
 /** A partition by topic and number. */
-import { groupBy } from '../../src/base/maps.ts'
 import { describeValue } from './describe-value.ts'
 import { InvalidArgument } from './errors.ts'
 
@@ -20,7 +19,7 @@ export function toTopicPartition({ topic, partition }: TopicPartition): TopicPar
 
 /** Groups items by topic, which is how most requests list partitions. */
 export function groupByTopic<T extends TopicPartition>(items: Iterable<T>): Map<string, T[]> {
-  return groupBy(items, ({ topic }) => topic)
+  return Map.groupBy(items, ({ topic }) => topic)
 }
 
 /** @throws InvalidArgument */

@@ -2,7 +2,6 @@
  * Serializers and deserializers of keys and values. An application declares the types of a topic once, and
  * the compiler checks what it sends there and reads from there.
  */
-import { isWellFormed } from '../../src/base/is-well-formed.ts'
 import { parseWithBigints } from '../../src/formats/json-numbers.ts'
 import type { RecordHeader } from '../../src/records/record.ts'
 import { describeValue } from './describe-value.ts'
@@ -65,7 +64,7 @@ export function isSerdeOfKind(serde: object, kind: SerdeKind): boolean {
 export const string: Serde<string> = {
   serialize(value) {
     if (typeof value !== 'string') throw new SerdeFailed(`it must be a string, not ${typeof value}`)
-    if (!isWellFormed(value))
+    if (!value.isWellFormed())
       throw new SerdeFailed('it has half of a surrogate pair, which UTF-8 cannot encode')
     return Buffer.from(value)
   },

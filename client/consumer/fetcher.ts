@@ -5,7 +5,6 @@
  */
 
 import { messageOf } from '../../src/base/errors.ts'
-import { addTo } from '../../src/base/maps.ts'
 import type { CancellationScope } from '../base/cancellation-scope.ts'
 import { channels } from '../base/diagnostics.ts'
 import { asKafkaError, KafkaError, NoOffset, readError, refused } from '../base/errors.ts'
@@ -177,7 +176,7 @@ export class Fetcher {
         fullAt.set(nodeId, Math.max(fullAt.get(nodeId) ?? -Infinity, reader.fetchedAt))
         continue
       }
-      addTo(byBroker, nodeId, reader)
+      byBroker.getOrInsert(nodeId, []).push(reader)
       if (nodeId !== known.leader) followed.add(reader)
     }
     for (const [nodeId, readers] of byBroker) {
@@ -484,7 +483,9 @@ export class Fetcher {
     for (const reader of readers) {
       // The offset that is found belongs to this topic, or to a later one.
       reader.topicId ??= metadata.cachedTopic(reader.topic)?.topicId ?? null
-      addTo(groups, metadata.cachedLeader(reader.topic, reader.partition) < 0 ? reader.topic : null, reader)
+      groups
+        .getOrInsert(metadata.cachedLeader(reader.topic, reader.partition) < 0 ? reader.topic : null, [])
+        .push(reader)
     }
     await Promise.all([...groups.values()].map((group) => this.#lookUpPositions(group)))
   }

@@ -1,5 +1,4 @@
 /** Heartbeats assign partitions by topic id. This finds their names. */
-import { addTo } from '../../src/base/maps.ts'
 import { Metadata } from '../../src/protocol/apis/metadata.ts'
 import { asKafkaError } from '../base/errors.ts'
 import type { TopicPartition } from '../base/partition.ts'
@@ -51,6 +50,6 @@ export async function nameTopics(
 /** Groups partitions by topic id, as heartbeats and share sessions list them. */
 export function byTopicId(partitions: Iterable<PartitionId>): { topicId: string; partitions: number[] }[] {
   const topics = new Map<string, number[]>()
-  for (const { topicId, partition } of partitions) addTo(topics, topicId, partition)
+  for (const { topicId, partition } of partitions) topics.getOrInsert(topicId, []).push(partition)
   return [...topics].map(([topicId, indexes]) => ({ topicId, partitions: indexes }))
 }

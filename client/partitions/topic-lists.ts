@@ -1,5 +1,4 @@
 /** Requests list their partitions by topic, and so do responses. This converts between such lists and queries. */
-import { groupBy } from '../../src/base/maps.ts'
 import type { PartitionRoute, Query } from './leader-queue.ts'
 
 /** APIs differ in what they call these fields, and in whether they identify a topic by its name or by its id. */
@@ -14,7 +13,7 @@ type PartitionRow = { partitionIndex?: number; partition?: number; index?: numbe
 
 /** Returns the topics of a request. Each has every field by which an API may identify it. */
 export function byTopic<Q extends Query, Part>(queries: readonly Q[], partOf: (query: Q) => Part) {
-  return [...groupBy(queries, ({ route }) => `${route.topic} ${route.topicId}`).values()].map((own) => {
+  return [...Map.groupBy(queries, ({ route }) => `${route.topic} ${route.topicId}`).values()].map((own) => {
     const { topic, topicId } = (own[0] as Q).route
     return { name: topic, topic, topicId, partitions: own.map(partOf) }
   })

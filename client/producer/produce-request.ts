@@ -1,6 +1,5 @@
 /** Encodes batches as a Produce request, and finds each batch in the response. */
 import { errorName } from '../../src/base/error-codes.ts'
-import { addTo } from '../../src/base/maps.ts'
 import type { Produce } from '../../src/protocol/apis/produce.ts'
 import type { RequestInput, ResponseOf } from '../../src/protocol/notation.ts'
 import { type ErrorCode, type KafkaError, refused } from '../base/errors.ts'
@@ -39,7 +38,7 @@ export function produceRequest(
   const topics = new Map<string, { index: number; records: Buffer[] }[]>()
   for (const batch of batches) {
     const { topic, index } = batch.partition
-    addTo(topics, topic, { index, records: [batch.build()] })
+    topics.getOrInsert(topic, []).push({ index, records: [batch.build()] })
   }
   const topicData = [...topics].map(([name, partitionData]) => ({ name, partitionData }))
   return { ...options, topicData }

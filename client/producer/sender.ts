@@ -4,7 +4,6 @@
  * requests at a time. Batches keep growing while those are in flight, so a slow broker causes larger batches
  * instead of more requests.
  */
-import { addTo } from '../../src/base/maps.ts'
 import { Produce } from '../../src/protocol/apis/produce.ts'
 import { lograftLevelMin } from '../../src/protocol/apis/update-features.ts'
 import type { ResponseOf } from '../../src/protocol/notation.ts'
@@ -220,7 +219,7 @@ export class Sender {
     const maySend = partition.maySend(leader, isSerial ? 1 : this.#settings.inFlightMax)
     if (oldest.format.codec !== 'none') this.#compress(partition, maySend)
     if (oldest.isCompressing || !maySend) return Infinity
-    addTo(ready, leader, partition)
+    ready.getOrInsert(leader, []).push(partition)
     return Infinity
   }
 

@@ -1,5 +1,4 @@
 /** Acknowledgements as ShareFetch and ShareAcknowledge carry them. */
-import { addTo } from '../../src/base/maps.ts'
 import { acknowledgeType } from '../../src/protocol/apis/share-acknowledge.ts'
 import { type outcome, outcomeKinds } from '../../src/protocol/leases.ts'
 import type { PartitionId } from '../consumer/member-session.ts'
@@ -39,7 +38,7 @@ export function announcementOf(lock: RecordLock, report: Report): PendingAcknowl
 export function acknowledgedTopics(partitions: readonly PartitionAcknowledgements[]) {
   const topics = new Map<string, { partitionIndex: number; acknowledgementBatches: Batch[] }[]>()
   for (const { partition, items } of partitions)
-    addTo(topics, partition.topicId, {
+    topics.getOrInsert(partition.topicId, []).push({
       partitionIndex: partition.partition,
       acknowledgementBatches: batchesOf(items),
     })

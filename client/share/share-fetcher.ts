@@ -1,5 +1,4 @@
 /** Runs the share sessions of a consumer: decides which broker gets which request next, and backs off after errors. */
-import { addTo } from '../../src/base/maps.ts'
 import { asKafkaError, BrokerRefused, ClientClosed, type KafkaError } from '../base/errors.ts'
 import { partitionName } from '../base/partition.ts'
 import { ScheduledTask } from '../base/scheduled-task.ts'
@@ -264,7 +263,7 @@ export class ShareFetcher implements SessionListener {
       const leader = leaderOf(partition)
       if (leader < 0 || this.#isBackingOff(claimKey(partition), now) || this.#isBackingOff(leader, now))
         needsLeaders = true
-      else addTo(claims, leader, partition)
+      else claims.getOrInsert(leader, []).push(partition)
     }
     if (needsLeaders && now >= this.#leaderCheckAt) void this.#checkLeaders()
     return claims

@@ -5,7 +5,6 @@
  * @source KIP-932, KIP-1206, KIP-1222
  */
 import { partitionPoint } from '../../src/base/binary-search.ts'
-import { groupBy } from '../../src/base/maps.ts'
 import {
   acknowledgeType,
   ShareAcknowledge,
@@ -210,7 +209,7 @@ export class ShareSession {
       ...this.#identity(this.#epoch),
       ...{ maxWaitMs: 0, minBytes: 0, maxBytes: 0, maxRecords: 0, batchSize: 0 },
       ...{ wantsLeases: true, prefersCommitted: true },
-      topics: [...groupBy(partitions, ({ topicId }) => topicId)].map(([topicId, ofTopic]) => ({
+      topics: [...Map.groupBy(partitions, ({ topicId }) => topicId)].map(([topicId, ofTopic]) => ({
         topicId,
         partitions: ofTopic.map((one) => ({
           partitionIndex: one.partition,

@@ -1,6 +1,5 @@
 /** Reads one key's state from the snapshots of tables, for operators who do not have the application's code. */
 
-import { addTo } from '../../src/base/maps.ts'
 import { seriesLabel } from '../../src/protocol/snapshot-series.ts'
 import { asKafkaError, KafkaError } from '../base/errors.ts'
 import { partitionOfKey } from '../producer/partitioner.ts'
@@ -39,7 +38,7 @@ export async function readSavedKey(
   )) {
     const { name, version } = series
     if (name === (only.name ?? name) && version === (only.version ?? version))
-      addTo(byLabel, seriesLabel(series), series)
+      byLabel.getOrInsert(seriesLabel(series), []).push(series)
   }
   const found: SavedKey[] = []
   let unreadable: SnapshotSeries | undefined

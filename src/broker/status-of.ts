@@ -1,4 +1,3 @@
-import { groupBy } from '../base/maps.ts'
 import { listItems } from '../config/values.ts'
 import { segmentsOfBothTiers } from '../log/retention.ts'
 import type { Topic } from '../machines/cluster/state.ts'
@@ -20,7 +19,7 @@ export function statusOf(broker: LocalBroker, traffic: Traffic, health: Partitio
     isAlive: (nodeId) => broker.isAlive(nodeId),
     isOutOfSpace: (nodeId) => broker.isOutOfSpace(nodeId),
     topics: async () => {
-      const holds = groupBy(broker.snapshots.holds.list(), ({ topic }) => topic)
+      const holds = Map.groupBy(broker.snapshots.holds.list(), ({ topic }) => topic)
       const topics: TopicStatus[] = []
       for (const topic of [...broker.image.topics.all()]) {
         const stalledMs = holds.get(topic.name)?.[0]?.stalledMs ?? 0

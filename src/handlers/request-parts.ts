@@ -4,7 +4,6 @@
  */
 import { errorCode } from '../base/error-codes.ts'
 import { Refused } from '../base/errors.ts'
-import { groupBy } from '../base/maps.ts'
 import { sumOf } from '../base/sum.ts'
 
 export interface ErrorFields {
@@ -79,7 +78,7 @@ export function checkRepeats(keys: readonly string[]): void {
 
 /** Rejects a request that names the same partitions too often. @throws Refused INVALID_REQUEST */
 export function checkRepeatedPartitions(topics: readonly (readonly [string, readonly number[]])[]): void {
-  const repeats = sumOf([...groupBy(topics, ([name]) => name).values()], (entries) => {
+  const repeats = sumOf([...Map.groupBy(topics, ([name]) => name).values()], (entries) => {
     const indexes = entries.flatMap(([, partitions]) => partitions)
     return indexes.length - new Set(indexes).size
   })
@@ -113,5 +112,5 @@ export async function mapBounded<Part, Result>(
 export function groupByTopic<Row extends { readonly topic: string }>(
   rows: readonly Row[],
 ): Map<string, Row[]> {
-  return groupBy(rows, ({ topic }) => topic)
+  return Map.groupBy(rows, ({ topic }) => topic)
 }

@@ -1,11 +1,10 @@
 import { assert } from '../base/assert.ts'
-import { isWellFormed } from '../base/is-well-formed.ts'
 import { Writer } from '../base/writer.ts'
 
 /** A `Writer` that rejects values it would alter: the leader applies the change itself, and followers its bytes. */
 export class LosslessWriter extends Writer {
   override compactString(value: string): void {
-    assert(isWellFormed(value), 'a string is well-formed Unicode')
+    assert(value.isWellFormed(), 'a string is well-formed Unicode')
     super.compactString(value)
   }
 

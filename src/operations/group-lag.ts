@@ -16,7 +16,6 @@ import {
   mapConcurrently,
   partitionName,
 } from '../../client/internal.ts'
-import { groupBy } from '../base/maps.ts'
 import { sumOf } from '../base/sum.ts'
 import { count, named } from '../base/wording.ts'
 import { isReplayGroup } from '../protocol/replay-marks.ts'
@@ -70,7 +69,7 @@ function placedOffsets(admin: Admin, group: Parameters<typeof groupOffsets>[1]):
   return admin.withCluster(async (cluster) => {
     const starts = new Map<string, number>()
     const offsets = await groupOffsets(cluster, group, async (led) => {
-      const lists = [...groupBy(led, ({ leader }) => leader).values()]
+      const lists = [...Map.groupBy(led, ({ leader }) => leader).values()]
       const bounds = await Promise.all(lists.map((some) => logBounds(cluster, some)))
       // `bestEffort` hides a cancellation too.
       cluster.scope.throwIfCancelled()

@@ -1,7 +1,6 @@
 /** The planner's working copy of a cluster: where each replica will be, and where one may go. Pure. */
 
 import { hostOf } from '../base/hosts.ts'
-import { addTo } from '../base/maps.ts'
 import type { Steps } from '../base/steps.ts'
 import type { DiskBudget } from './disk-budget.ts'
 
@@ -75,7 +74,7 @@ export class PlannedLayout {
     for (const one of partitions) {
       const { topic, partition, replicas, bytes = 0, traffic = 0, isPinned = false, avoided = [] } = one
       const draft = { topic, partition, from: replicas, to: replicas, bytes, traffic, isPinned, avoided }
-      addTo(this.topics, topic, draft)
+      this.topics.getOrInsert(topic, []).push(draft)
       this.drafts.push(draft)
       this.#count(draft, 1)
       yield

@@ -1,5 +1,4 @@
 /** A name of snapshots that keeps a log from shrinking until someone acts, and what operators are told about it. */
-import { groupBy } from '../base/maps.ts'
 import { array, type Decoded, int32, int64, string } from './notation.ts'
 import { defaultName, lostHoldsName, seriesLabel } from './snapshot-series.ts'
 
@@ -34,7 +33,10 @@ export function isLasting({ stalledMs }: StalledHold): boolean {
 /** Joins the rows that differ only in their partitions and times. The longest hold comes first. */
 export function joinHolds(rows: readonly TopicStalledHold[]): TopicStalledHold[] {
   const sorted = [...rows].sort((a, b) => b.stalledMs - a.stalledMs)
-  const groups = groupBy(sorted, (row) => `${row.topic} ${seriesLabel(row)} ${row.cause} ${row.laterVersion}`)
+  const groups = Map.groupBy(
+    sorted,
+    (row) => `${row.topic} ${seriesLabel(row)} ${row.cause} ${row.laterVersion}`,
+  )
   return [...groups.values()].map((same) => ({
     ...(same[0] as TopicStalledHold),
     partitions: same.flatMap(({ partitions }) => partitions).sort((a, b) => a - b),

@@ -1,6 +1,5 @@
 import t from 'tap'
 import { partitionName } from '../../client/base/partition.ts'
-import { groupBy } from '../../src/base/maps.ts'
 import { runSteps } from '../../src/base/steps.ts'
 import type { PlanPartition } from '../../src/planner/layout.ts'
 import { addedBy, type Goal, planMoves } from '../../src/planner/plan.ts'
@@ -35,7 +34,7 @@ function rebalance(before: readonly PlanPartition[], goal: RebalanceGoal) {
     goal.brokers.map(({ nodeId }) => of.filter((one) => one.replicas.includes(nodeId)).length)
   const leaders = (of: readonly PlanPartition[]) =>
     goal.brokers.map(({ nodeId }) => of.filter((one) => one.replicas[0] === nodeId).length)
-  const topics = [...groupBy(after, ({ topic }) => topic).values()]
+  const topics = [...Map.groupBy(after, ({ topic }) => topic).values()]
   return { moves, after, topics, replicas, leaders, copies: moves.flatMap(addedBy).length }
 }
 
@@ -109,7 +108,7 @@ t.test('with one replication factor, leaders differ by at most one overall', asy
 t.test('each partition is in as many racks as possible, and the brokers of a rack are even', async (t) => {
   const outcome = holds(clusters({ racks: true }), ({ before, goal }) => {
     const { after, topics, replicas } = rebalance(before, goal)
-    const racks = groupBy(goal.brokers, ({ rack }) => rack)
+    const racks = Map.groupBy(goal.brokers, ({ rack }) => rack)
     const racksOf = (ids: readonly number[]) => new Set(ids.map((id) => goal.brokers[id - 1]?.rack)).size
     const isEvenInRacks = (counts: number[]) =>
       [...racks.values()].every((rack) => range(rack.map(({ nodeId }) => counts[nodeId - 1] ?? 0)) <= 1)

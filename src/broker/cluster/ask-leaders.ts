@@ -1,6 +1,5 @@
 /** Sends queries about many partitions to their leaders, with one call to each broker. */
 import { Refused } from '../../base/errors.ts'
-import { groupBy } from '../../base/maps.ts'
 import { withTimeout } from '../../io/waiting.ts'
 import type { Clock } from '../../io/world.ts'
 import type { PeerCall } from '../../protocol/peer/peer-call.ts'
@@ -21,7 +20,7 @@ export async function askLeaders<
   call: PeerCall<{ queries: readonly Sent[] }, { results: readonly Result[] }>,
   all: readonly Query[],
 ): Promise<(readonly [Query, Result | undefined])[]> {
-  const byLeader = groupBy(all, (query) => calls.leaderOrSelf(query))
+  const byLeader = Map.groupBy(all, (query) => calls.leaderOrSelf(query))
   const lists = [...byLeader].map(async ([leader, queries]) => {
     const results = new Map<number, Result>()
     try {

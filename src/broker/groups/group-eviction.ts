@@ -1,7 +1,6 @@
 /** Makes the coordinators that lead here evict idle groups: periodically, and whenever their state has grown. */
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
-import { child } from '../../base/maps.ts'
 import type { Settings } from '../../config/settings.ts'
 import { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
@@ -104,7 +103,7 @@ export class GroupEviction {
     for (const { topicId, partitions } of (await Promise.all(reports)).flat()) {
       const name = image.topics.byId(topicId)?.name
       if (name === undefined) continue
-      const known = child(ranges, name)
+      const known = ranges.getOrInsertComputed(name, () => new Map())
       // A deposed leader may still report the partition.
       for (const one of partitions)
         if (one.epoch > (known.get(one.index)?.epoch ?? -1)) known.set(one.index, one)

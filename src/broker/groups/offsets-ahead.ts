@@ -5,7 +5,6 @@
  */
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
-import { groupBy } from '../../base/maps.ts'
 import { exponentialBackoff, TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
@@ -57,7 +56,7 @@ export class OffsetsAhead {
     const { image } = this.#options
     if (image.brokers.size < 2) return
     const { epoch } = partition.replica
-    const left = groupBy(coordinator.query(offsetsWithoutEpoch), ({ topicId, index }) =>
+    const left = Map.groupBy(coordinator.query(offsetsWithoutEpoch), ({ topicId, index }) =>
       keyOf(topicId, index),
     )
     if (left.size === 0) return

@@ -6,7 +6,6 @@
  */
 import { Reader } from '../../base/bytes.ts'
 import { Refused } from '../../base/errors.ts'
-import { groupBy } from '../../base/maps.ts'
 import { TaskScope } from '../../io/task-scope.ts'
 import type { Clock, Timer } from '../../io/world.ts'
 import { decodeManifestState, encodeManifestState } from '../../log/state/manifest-format.ts'
@@ -69,7 +68,7 @@ export class FullDisks {
     host.setOutOfSpace(nodeId, isOutOfSpace)
     if (isOutOfSpace) this.#announcedUntilMs = clock.monotonic() + expiryMs
     else if (clock.monotonic() >= this.#announcedUntilMs) return
-    const byLeader = groupBy(isOutOfSpace ? [...partitions.all()] : [], ({ replica }) => replica.leaderId)
+    const byLeader = Map.groupBy(isOutOfSpace ? [...partitions.all()] : [], ({ replica }) => replica.leaderId)
     for (const id of image.brokers.keys())
       if (id !== nodeId) void this.#announce(id, isOutOfSpace, byLeader.get(id) ?? [])
   }

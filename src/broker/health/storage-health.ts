@@ -1,7 +1,6 @@
 /** Reports this broker's unrepaired damage and its disk plan, for its metrics and to other brokers. */
 
 import type { Faulted } from '../../base/errors.ts'
-import { groupBy } from '../../base/maps.ts'
 import { sumOf } from '../../base/sum.ts'
 import { logNameOf, parentOf } from '../../log/files/names.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
@@ -43,7 +42,7 @@ export class StorageHealth {
   /** Returns a row for each damaged replica, and one for the broker's own files. */
   damage(): UnrepairedDamage[] {
     const { dataDir, image, partitions, clusterLog, files } = this.#options
-    const paths = groupBy(
+    const paths = Map.groupBy(
       files.damaged.map(([{ path }]) => path),
       parentOf,
     )

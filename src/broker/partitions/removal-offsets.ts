@@ -4,7 +4,6 @@
  * safe once stays safe, and after a restart it is 0 until all replicas have responded again.
  */
 import { Faulted, Refused } from '../../base/errors.ts'
-import { groupBy } from '../../base/maps.ts'
 import type { Settings } from '../../config/settings.ts'
 import { BackgroundLoop } from '../../io/background-loop.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'
@@ -93,7 +92,7 @@ export class RemovalOffsets extends BackgroundLoop {
     const questions = surveys.flatMap((survey) =>
       survey.own.replicas.filter((to) => to !== nodeId).map((to) => ({ to, survey })),
     )
-    const calls = [...groupBy(questions, ({ to }) => to)].map(async ([to, asked]) => {
+    const calls = [...Map.groupBy(questions, ({ to }) => to)].map(async ([to, asked]) => {
       const reports = await this.#ask(
         to,
         asked.map(({ survey }) => survey.partition),

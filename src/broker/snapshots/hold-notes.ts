@@ -2,7 +2,6 @@
  * Finds the names that keep a log from shrinking (docs/internals/storage.md#snapshots). A series records its own use. What it
  * cannot record is a note in the catalog: since when it holds the log without any use, or why it saves no snapshot.
  */
-import { groupBy } from '../../base/maps.ts'
 import { isSameSeries } from '../../protocol/snapshot-series.ts'
 import type { StalledHold } from '../../protocol/stalled-holds.ts'
 import {
@@ -51,7 +50,7 @@ export interface HoldFacts {
  * @param highWatermark that of the application's partition; 0 if unknown
  */
 export function stalledHolds(facts: HoldFacts, nowMs: number, highWatermark: number): StalledHold[] {
-  const names = [...groupBy(facts.series, ({ name }) => name).values()].map((versions) => {
+  const names = [...Map.groupBy(facts.series, ({ name }) => name).values()].map((versions) => {
     const usedAtMs = Math.max(...versions.map((one) => lastUseOf(one, facts.notes)))
     const unusedMs = usedAtMs === 0 ? 0 : Math.floor(Math.max(0, nowMs - usedAtMs))
     return { versions, unusedMs, neededFrom: Math.min(...versions.map(neededFromOf)) }

@@ -8,7 +8,6 @@
 import { type ErrorName, errorName } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
-import { groupBy } from '../../base/maps.ts'
 import { exponentialBackoff, TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
@@ -172,7 +171,7 @@ export class Completions {
 
   /** Returns the partitions that still need the marker. */
   async #writeMarkers(request: MarkerRequest): Promise<TopicPartition[]> {
-    const byLeader = groupBy(request.partitions, (partition) => this.#leaderOf(partition))
+    const byLeader = Map.groupBy(request.partitions, (partition) => this.#leaderOf(partition))
     const left = [...byLeader].map(async ([leader, partitions]) => {
       const errors = await this.#writeAt(leader, { ...request, partitions })
       const unfinished = partitions.filter((_, at) => !isFinal(errors[at]))

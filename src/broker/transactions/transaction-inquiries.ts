@@ -1,6 +1,5 @@
 /** The coordinator's side of interrupted-transactions.ts: tells partition leaders what it knows of their open transactions. */
 import { Faulted, Refused } from '../../base/errors.ts'
-import { groupBy } from '../../base/maps.ts'
 import { readChanges } from '../../executor/replay.ts'
 import type { LogView } from '../../log/log.ts'
 import { isFromBeforeRecovery } from '../../machines/cluster/producer-id-ranges.ts'
@@ -70,7 +69,7 @@ class PartSearch {
 
   constructor(parts: readonly TransactionPart[], test: PartTest) {
     this.matches = parts.map(() => false)
-    this.#byProducer = groupBy([...parts.entries()], ([, { producerId }]) => producerId)
+    this.#byProducer = Map.groupBy([...parts.entries()], ([, { producerId }]) => producerId)
     this.#test = test
   }
 

@@ -3,7 +3,6 @@
  */
 
 import { messageOf } from '../../base/errors.ts'
-import { isWellFormed } from '../../base/is-well-formed.ts'
 import { isFloat } from '../is-float.ts'
 import { type Long, longMax, longMin } from './avro-binary.ts'
 import { type LogicalType, type LogicalTypeCodec, logicalTypeOf } from './avro-logical.ts'
@@ -142,7 +141,7 @@ function isLong(value: unknown): boolean {
 }
 
 const wellFormed = (value: unknown): string | undefined =>
-  typeof value === 'string' && isWellFormed(value) ? value : undefined
+  typeof value === 'string' && value.isWellFormed() ? value : undefined
 
 function enumScalar({ name, symbols }: EnumType): Scalar {
   const bases = new Map<unknown, object>(symbols.map((symbol, index) => [symbol, { index }]))
@@ -169,7 +168,7 @@ function bytesScalar(size: number | null): Scalar {
 export function describe(value: unknown): string {
   if (value === undefined) return 'absent'
   if (typeof value === 'bigint') return `${value}n`
-  if (typeof value === 'string' && !isWellFormed(value))
+  if (typeof value === 'string' && !value.isWellFormed())
     return 'text with half of a surrogate pair, which UTF-8 cannot encode'
   if (typeof value === 'string') return JSON.stringify(value.length > 60 ? `${value.slice(0, 60)}...` : value)
   if (typeof value === 'number' || typeof value === 'boolean' || value === null) return `${value}`

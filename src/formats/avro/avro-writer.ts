@@ -1,6 +1,5 @@
 /** Checks values against a schema and encodes them. */
 
-import { isWellFormed } from '../../base/is-well-formed.ts'
 import { setProperty } from '../set-property.ts'
 import { type Branch, fieldKey, payloadEncoding } from './avro-binary.ts'
 import { constraintOf } from './avro-constraints.ts'
@@ -113,7 +112,7 @@ class Compiler {
       if (!isObject(value)) throw this.#mismatch('a plain object', value)
       const map = {}
       for (const key of Object.keys(value)) {
-        if (!isWellFormed(key)) throw new Mismatch(`has a key that is ${this.#notation.describe(key)}`)
+        if (!key.isWellFormed()) throw new Mismatch(`has a key that is ${this.#notation.describe(key)}`)
         setProperty(map, key, convertAt(key, item, value[key], memberOf(original, key)))
       }
       return map

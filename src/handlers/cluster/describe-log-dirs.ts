@@ -1,7 +1,6 @@
 /**
  * DescribeLogDirs: the size of the partitions on this broker, which has one log directory. @source KIP-113, KIP-827
  */
-import { groupBy } from '../../base/maps.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { Partition } from '../../broker/partitions/partition.ts'
 import { DescribeLogDirs } from '../../protocol/apis/describe-log-dirs.ts'
@@ -18,7 +17,7 @@ export const describeLogDirsHandler = handler(
         topics.set(name, here(broker, name, placements.keys()))
       }
     } else {
-      for (const [name, asked] of groupBy(request.topics, ({ topic }) => topic)) {
+      for (const [name, asked] of Map.groupBy(request.topics, ({ topic }) => topic)) {
         const indexes = asked.flatMap(({ partitions }) => partitions)
         topics.set(name, here(broker, name, indexes))
       }

@@ -5,7 +5,6 @@
 
 import { errorCode } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
-import { groupBy } from '../../base/maps.ts'
 import { aclsPerRequestMax } from '../../machines/cluster/acls.ts'
 import { selectAcls } from '../../machines/security/acl-index.ts'
 import { type AclFilter, onCluster } from '../../protocol/acl.ts'
@@ -35,7 +34,10 @@ export const describeAclsHandler = handler(
       if (permissions === null) return noResources(disabled)
       const filter = decodeAclFilter(request)
       const acls = selectAcls(broker.image.acls.candidates(filter), filter).map(encodeAcl)
-      const patterns = groupBy(acls, (acl) => `${acl.resourceType} ${acl.patternType} ${acl.resourceName}`)
+      const patterns = Map.groupBy(
+        acls,
+        (acl) => `${acl.resourceType} ${acl.patternType} ${acl.resourceName}`,
+      )
       const resources = [...patterns.values()].flatMap((acls) =>
         acls[0] === undefined ? [] : { ...acls[0], acls },
       )

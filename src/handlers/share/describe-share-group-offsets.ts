@@ -1,6 +1,5 @@
 /** DescribeShareGroupOffsets. The coordinator has the state, and asks the leaders for the offsets that give the lag. */
 import { Refused } from '../../base/errors.ts'
-import { groupBy } from '../../base/maps.ts'
 import { zeroUuid } from '../../base/uuid.ts'
 import { partitionKey } from '../../broker/share/share-session.ts'
 import {
@@ -82,7 +81,7 @@ async function describeOffsets(
 }
 
 function allTopics(stored: readonly Stored[]) {
-  return [...groupBy(stored, ({ topic }) => topic)].map(([topicName, partitions]) => ({
+  return [...Map.groupBy(stored, ({ topic }) => topic)].map(([topicName, partitions]) => ({
     topicName,
     partitions: partitions.map(({ index }) => index).sort((a, b) => a - b),
   }))

@@ -1,7 +1,6 @@
 /** ShareAcknowledge. A success is returned only when the acknowledgements are durable. */
 
 import { Refused } from '../../base/errors.ts'
-import { groupBy } from '../../base/maps.ts'
 import { ShareAcknowledge, shareSessionEpoch } from '../../protocol/apis/share-acknowledge.ts'
 import type { ResponseInput } from '../../protocol/notation.ts'
 import { handler } from '../handler.ts'
@@ -37,7 +36,7 @@ export const shareAcknowledgeHandler = handler(
       const misdirected = confirmed.filter(({ error }) => isMisdirected(error.errorCode))
       await untilSuccessorsServe(context.broker, misdirected)
       const hints = new LeaderHints(context)
-      const responses = [...groupBy(confirmed, ({ topicId }) => topicId)].map(([topicId, results]) => ({
+      const responses = [...Map.groupBy(confirmed, ({ topicId }) => topicId)].map(([topicId, results]) => ({
         topicId,
         partitions: results.map((result) => ({
           partitionIndex: result.index,

@@ -1,6 +1,5 @@
 /** The partitions of a ShareFetch response: those that the request names, and others that have records or an error. */
 import type { Refused } from '../../base/errors.ts'
-import { groupBy } from '../../base/maps.ts'
 import type { PartitionId } from '../../broker/cluster/peer-calls.ts'
 import { partitionKey } from '../../broker/share/share-session.ts'
 import type { DeliveryRange } from '../../machines/share-state/state.ts'
@@ -48,7 +47,7 @@ export class ShareFetchResults {
 
   response(context: RequestContext) {
     const hints = new LeaderHints(context)
-    const responses = [...groupBy([...this.#rows.values()], ({ topicId }) => topicId)].map(
+    const responses = [...Map.groupBy([...this.#rows.values()], ({ topicId }) => topicId)].map(
       ([topicId, rows]) => ({
         topicId,
         partitions: rows.map((row) => ({

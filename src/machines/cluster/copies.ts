@@ -1,5 +1,4 @@
 /** The part of the cluster's state that says which topics are copies, and which migrations write to them. */
-import { groupBy } from '../../base/maps.ts'
 import { topicStatesShape } from '../../protocol/apis/report-migration.ts'
 import {
   type CopySummary,
@@ -93,7 +92,7 @@ export class Copies {
     const rank = ({ isComplete, asOfMs }: MigrationRecord): number => (isComplete ? asOfMs : -asOfMs)
     const ranked = [...this.migrations.values()].sort((a, b) => rank(a) - rank(b))
     const best = new Map(ranked.flatMap((one) => one.topics.map((name) => [name, one] as const)))
-    return [...groupBy(this.states.keys(), (name) => best.get(name)?.source ?? '')].flatMap(
+    return [...Map.groupBy(this.states.keys(), (name) => best.get(name)?.source ?? '')].flatMap(
       ([source, names]) =>
         copyStates.flatMap((state) => {
           const topics = names.filter((name) => this.states.get(name) === state)

@@ -1,7 +1,6 @@
 /** Chooses the brokers that hold a partition, and checks assignments that users choose. */
 import { Refused } from '../../base/errors.ts'
 import { countHosts, hostOf } from '../../base/hosts.ts'
-import { groupBy } from '../../base/maps.ts'
 import { type ClusterState, openBrokers, type RegisteredBroker } from './state.ts'
 
 /** The replicas of each partition, the preferred leader first. */
@@ -80,8 +79,8 @@ function inTurn(brokers: readonly RegisteredBroker[]): Placed[] {
   const placed = brokers
     .map((one) => ({ id: one.id, rack: isRacked ? one.rack : null, host: hostOf(one), followed: 0 }))
     .sort((a, b) => a.id - b.id)
-  const racks = [...groupBy(placed, ({ rack }) => rack).values()]
-  return interleave(racks.map((rack) => interleave([...groupBy(rack, ({ host }) => host).values()])))
+  const racks = [...Map.groupBy(placed, ({ rack }) => rack).values()]
+  return interleave(racks.map((rack) => interleave([...Map.groupBy(rack, ({ host }) => host).values()])))
 }
 
 function interleave<T>(lists: readonly (readonly T[])[]): T[] {

@@ -3,7 +3,6 @@
  * the leading member keeps.
  */
 
-import { child } from '../../base/maps.ts'
 import type { Token } from '../machine.ts'
 import { applyShareChange, forgetSharedTopics } from '../share-state/changes.ts'
 import type { GroupChange } from './changes.ts'
@@ -101,7 +100,9 @@ function commitOffsets(
   const { committedMs, expireMs } = change
   for (const { name, topicId, partitions } of change.topics) {
     for (const { index, offset, leaderEpoch, metadata } of partitions) {
-      child(offsets, name).set(index, { topicId, offset, leaderEpoch, metadata, committedMs, expireMs })
+      offsets
+        .getOrInsertComputed(name, () => new Map())
+        .set(index, { topicId, offset, leaderEpoch, metadata, committedMs, expireMs })
       outdatePending(pending, name, index)
     }
   }

@@ -8,7 +8,6 @@
  */
 
 import { Reader } from '../../base/bytes.ts'
-import { child } from '../../base/maps.ts'
 import { runSteps, type Steps } from '../../base/steps.ts'
 import { Writer } from '../../base/writer.ts'
 import {
@@ -191,7 +190,10 @@ function recordOf({
     forgottenCommitMs,
   }
   for (const { topic, index, producerId, ...offset } of pending) {
-    child(child(record.pending, topic), index).set(producerId, { ...offset, expireMs: -1 })
+    record.pending
+      .getOrInsertComputed(topic, () => new Map())
+      .getOrInsertComputed(index, () => new Map())
+      .set(producerId, { ...offset, expireMs: -1 })
   }
   return record
 }

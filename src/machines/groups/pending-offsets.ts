@@ -4,7 +4,6 @@
  * When several transactions, or a transaction and a plain commit, write the offset of one partition, the last commit
  * wins, not the last marker. @source Kafka's OffsetMetadataManager.replayEndTransactionMarker
  */
-import { child } from '../../base/maps.ts'
 import type { GroupChange } from './changes.ts'
 import type {
   CommittedOffset,
@@ -23,7 +22,9 @@ export function commitPending(state: GroupsState, { pending }: GroupRecord, chan
   const producer = updateProducer(state, producerId, { epoch: change.producerEpoch, changedMs: committedMs })
   for (const { name, topicId, partitions } of change.topics) {
     for (const { index, offset, leaderEpoch, metadata } of partitions) {
-      const byProducer = child(child(pending, name), index)
+      const byProducer = pending
+        .getOrInsertComputed(name, () => new Map())
+        .getOrInsertComputed(index, () => new Map())
       // Delete first, so that a repeated commit moves to the end of the order of commits.
       byProducer.delete(producerId)
       byProducer.set(producerId, {
@@ -41,7 +42,7 @@ export function addPartition(
   topic: string,
   index: number,
 ): void {
-  const topics = child(pending, groupId)
+  const topics = pending.getOrInsertComputed(groupId, () => new Map())
   const partitions = topics.get(topic)
   if (partitions === undefined) topics.set(topic, new Set([index]))
   else partitions.add(index)
@@ -98,7 +99,7 @@ function settle(
   if (byProducer === undefined || ended === undefined) return
   if (isCommit && !ended.isOutdated) {
     const { isOutdated: _, ...committed } = ended
-    child(offsets, topic).set(index, committed satisfies CommittedOffset)
+    offsets.getOrInsertComputed(topic, () => new Map()).set(index, committed satisfies CommittedOffset)
     markOutdated(byProducer, producerId)
   }
   byProducer.delete(producerId)

@@ -4,10 +4,9 @@
  */
 import { stringSizeMax } from '../../base/bytes.ts'
 import { Refused } from '../../base/errors.ts'
-import { isWellFormed } from '../../base/is-well-formed.ts'
 
 export function isStorable(text: string): boolean {
-  if (!isWellFormed(text)) return false
+  if (!text.isWellFormed()) return false
   // A UTF-16 unit takes three bytes at most, so the bytes of a short text need no counting.
   return text.length * 3 <= stringSizeMax || Buffer.byteLength(text) <= stringSizeMax
 }

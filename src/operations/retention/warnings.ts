@@ -9,7 +9,6 @@ import {
   retentionLimits,
 } from '../../base/cleanup-policy.ts'
 import { messageOf } from '../../base/errors.ts'
-import { groupBy } from '../../base/maps.ts'
 import { sumOf } from '../../base/sum.ts'
 import { formatDuration } from '../../base/units.ts'
 import { count, named } from '../../base/wording.ts'
@@ -71,7 +70,7 @@ function deletionWarnings(
     forecasts.map(({ soon }) => soon),
     `in the next ${formatDuration(inMs)}`,
   )
-  for (const [heldBy, held] of groupBy(
+  for (const [heldBy, held] of Map.groupBy(
     forecasts.map((one) => one.held),
     (one) => one.heldBy ?? '',
   ))

@@ -5,7 +5,6 @@
 
 import type { Admin, Client, LogDir, TopicMetadata } from '../../../client/client.ts'
 import { hasSnapshotPolicy } from '../../base/cleanup-policy.ts'
-import { groupBy } from '../../base/maps.ts'
 import { sumOf } from '../../base/sum.ts'
 import { table } from '../../config/table.ts'
 import { isSnapshotsTopic, topicOfSnapshots } from '../../protocol/snapshot-format.ts'
@@ -102,7 +101,7 @@ export async function inspectDisk(admin: Admin, nodeId: number) {
 /** Returns the largest topics in a log directory, each with the index of its largest partition. */
 function largestTopics({ partitions }: LogDir, visible: ReadonlyMap<string, TopicMetadata>) {
   const filled = partitions.filter(({ bytes }) => bytes > 0).sort((a, b) => b.bytes - a.bytes)
-  return [...groupBy(filled, ({ topic }) => topic)]
+  return [...Map.groupBy(filled, ({ topic }) => topic)]
     .flatMap(([name, replicas]) => {
       const topic = visible.get(name)
       const partition = replicas[0]?.partition ?? 0

@@ -3,7 +3,6 @@
  * that it was tiered, as after a return to old data directories. Nothing deletes their objects.
  */
 import { Refused } from '../../base/errors.ts'
-import { groupBy } from '../../base/maps.ts'
 import { StoreFaulted } from '../../io/object-store.ts'
 import { copiesPrefix, newestCopies } from '../manifest-copy.ts'
 import type { UploadContext } from './tiered-partition.ts'
@@ -18,7 +17,7 @@ export async function reportForgottenPartitions(
     const copies = await newestCopies(store, copiesPrefix(clusterId))
     const forgotten = () => copies.filter(({ topicId, index }) => !expectsObjects(topicId, index))
     if (forgotten().length > 0) await context.catchUp()
-    for (const [topicId, { length }] of groupBy(forgotten(), (copy) => copy.topicId)) {
+    for (const [topicId, { length }] of Map.groupBy(forgotten(), (copy) => copy.topicId)) {
       const message =
         `${store.url} has a history of ${length} of the partitions of the topic with id ${topicId}, but this cluster does not tier them, ` +
         'as after a recovery or a return to old data directories. The objects are kept, and `lograft topic restore` can bring them back'

@@ -9,7 +9,6 @@
 import { assert } from '../../base/assert.ts'
 import { Refused } from '../../base/errors.ts'
 import type { BrokerEvent } from '../../base/event.ts'
-import { groupBy } from '../../base/maps.ts'
 import { EventLimiter } from '../../io/event-limiter.ts'
 import { StoreFaulted } from '../../io/object-store.ts'
 import { isOfHistory, readCopies, type StoredHistory } from '../histories.ts'
@@ -136,7 +135,7 @@ export class TopicDeletions {
 }
 
 function hasSeveralHistories(copies: readonly StoredHistory[]): boolean {
-  return [...groupBy(copies, ({ stored }) => stored.index).values()].some((ofPartition) => {
+  return [...Map.groupBy(copies, ({ stored }) => stored.index).values()].some((ofPartition) => {
     const id = ofPartition.find(({ copy }) => copy?.writer !== undefined)?.id ?? 0
     return !ofPartition.every((one) => isOfHistory(one, id))
   })

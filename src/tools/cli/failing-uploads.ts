@@ -4,7 +4,6 @@
  */
 import { type Admin, KafkaError, type TopicPartition } from '../../../client/client.ts'
 import { partitionName } from '../../../client/internal.ts'
-import { groupBy } from '../../base/maps.ts'
 import { count, duration } from './format.ts'
 import { print } from './terminal.ts'
 
@@ -19,7 +18,7 @@ export async function findFailingUploads(
   admin: Admin,
   partitions: readonly (TopicPartition & { readonly leader: number })[],
 ): Promise<FailingUpload[]> {
-  const byLeader = groupBy(
+  const byLeader = Map.groupBy(
     partitions.filter(({ leader }) => leader >= 0),
     ({ leader }) => leader,
   )

@@ -1,7 +1,6 @@
 /** What `cluster status` says about replicas and controllers that could be three and are fewer. */
 import type { BalancedBroker, BalancerDescription } from '../../../client/client.ts'
 import { hostOf } from '../../base/hosts.ts'
-import { groupBy } from '../../base/maps.ts'
 import { fullFactor } from '../../machines/cluster/state.ts'
 import type { GrowthState } from '../../protocol/apis/describe-balancer.ts'
 import { isSnapshotsTopic, topicOfSnapshots } from '../../protocol/snapshot-format.ts'
@@ -23,7 +22,7 @@ export function growthStatusOf(
 ): GrowthStatus {
   const { brokers = [], shortTopics = [] } = balancer ?? {}
   const open = brokers.filter(({ nodeId, isDraining }) => running.has(nodeId) && !isDraining)
-  const hosts = groupBy(open, hostOfBroker)
+  const hosts = Map.groupBy(open, hostOfBroker)
   const hasHosts = hosts.size >= fullFactor
   const topics = (state: GrowthState): string[] =>
     hasHosts ? shortTopics.flatMap(({ topic, growth }) => (growth === state ? topic : [])).sort() : []

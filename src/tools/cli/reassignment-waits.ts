@@ -8,7 +8,6 @@ import {
   type TopicPartition,
 } from '../../../client/client.ts'
 import { type BrokerMetadata, partitionName, partitionNames, partitionsOf } from '../../../client/internal.ts'
-import { groupBy } from '../../base/maps.ts'
 import { CommandError } from './errors.ts'
 import { brokerNames } from './format.ts'
 import { print, printMessage, printTable, startProgressBar } from './terminal.ts'
@@ -123,7 +122,7 @@ async function obstaclesOf(
     const unstarted = partitionsOn(leaving, conditions.topics)
       .filter((one) => one.leader < 0 && !moving.has(partitionName(one)))
       .map((one) => ({ ...one, waitsFor: 'a leader' }))
-    return groupBy([...explainReassignments(moves, conditions), ...unstarted], ({ waitsFor }) => waitsFor)
+    return Map.groupBy([...explainReassignments(moves, conditions), ...unstarted], ({ waitsFor }) => waitsFor)
   } catch (error) {
     if (error instanceof KafkaError) return new Map()
     throw error

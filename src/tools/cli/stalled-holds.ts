@@ -2,7 +2,6 @@
  * The names of snapshots that keep logs from shrinking, for `cluster status` and `topic retention`. They are a note and
  * no problem: nothing is lost, and only their owners know whether a name is still needed.
  */
-import { groupBy } from '../../base/maps.ts'
 import type { LogHolder } from '../../operations/retention/holds.ts'
 import { describeStalledHold, type TopicStalledHold } from '../../protocol/stalled-holds.ts'
 import { print } from './terminal.ts'
@@ -33,6 +32,6 @@ export async function printStalls(
   const stalls = partitions.flatMap(({ partition, holders = [] }) =>
     holders.flatMap(({ stall }) => (stall === undefined ? [] : [{ partition, message: stall.message }])),
   )
-  for (const [message, same] of groupBy(stalls, (one) => one.message))
+  for (const [message, same] of Map.groupBy(stalls, (one) => one.message))
     await print(`  NOTE: in ${partitionList(same.map(({ partition }) => partition))}, ${message}.`)
 }

@@ -1,7 +1,6 @@
 /**
  * Decides what `migrate --follow` reports: each note or problem when it first appears, and each problem when it clears.
  */
-import { groupBy } from '../../base/maps.ts'
 import { abridged, counted, noteOn, type Remark, resourceKey } from './findings.ts'
 
 export class RemarkLog {
@@ -41,7 +40,7 @@ const identityOf = (remark: Remark): string => `${resourceKey(remark)} ${wordsOf
 
 /** Merges notes or problems that several partitions share into one, because an outage hits many partitions at once. */
 function folded(remarks: readonly Remark[]): Remark[] {
-  const alike = groupBy(remarks, (one) =>
+  const alike = Map.groupBy(remarks, (one) =>
     one.kind === 'partition' ? `${one.type} ${wordsOf(one)}` : `${resourceKey(one)} ${one.message}`,
   )
   return [...alike.values()].flatMap(([first, ...others]) => {

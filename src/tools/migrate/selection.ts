@@ -33,6 +33,6 @@ export class NameSelection {
 }
 
 function toRegExp(pattern: string): RegExp {
-  const literals = pattern.split(/\*+/).map((text) => text.replace(/[\\^$.+?()[\]{}|]/g, '\\$&'))
+  const literals = pattern.split(/\*+/).map((text) => RegExp.escape(text))
   return new RegExp(`^${literals.join('.*')}$`, 's')
 }

@@ -3,7 +3,6 @@
  * committed, and no newer commit may have ended before the fetch began. A commit without a response may take
  * effect at any time, or never. An offset whose retention is over may be gone.
  */
-import { groupBy } from '../../../src/base/maps.ts'
 import type { Anomaly, Commit, Committed } from './history.ts'
 import { anomaly, type HistoryIndex } from './history-index.ts'
 
@@ -12,7 +11,7 @@ export function* commitRegressions({ operations }: HistoryIndex): Generator<Anom
     (one): one is Commit | Committed =>
       (one.kind === 'commit' && one.outcome !== 'fail') || (one.kind === 'committed' && one.outcome === 'ok'),
   )
-  for (const register of groupBy(relevant, ({ group, key }) => `${group} ${key}`).values()) {
+  for (const register of Map.groupBy(relevant, ({ group, key }) => `${group} ${key}`).values()) {
     const commits = register.filter((one): one is Commit => one.kind === 'commit')
     const fetches = register.filter(
       (one): one is Committed => one.kind === 'committed' && !mayHaveExpired(one, commits),

@@ -1,12 +1,11 @@
 /**
  * replica-equal: all replicas of a partition hold the same records below the lowest of their high watermarks.
  */
-import { groupBy } from '../../../src/base/maps.ts'
 import type { Anomaly, Copy } from './history.ts'
 import { anomaly, type HistoryIndex } from './history-index.ts'
 
 export function* replicaDifferences({ history }: HistoryIndex): Generator<Anomaly> {
-  for (const [key, copies] of groupBy(history.copies, (copy) => copy.key)) {
+  for (const [key, copies] of Map.groupBy(history.copies, (copy) => copy.key)) {
     const [first, ...others] = copies
     if (first === undefined) continue
     const bound = Math.min(...copies.map(({ highWatermark }) => highWatermark))

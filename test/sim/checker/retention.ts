@@ -3,7 +3,6 @@
  * is counted from when a record was sent, and the size is estimated from above, so that a legal removal is
  * never reported. The log start is never above the high watermark.
  */
-import { groupBy } from '../../../src/base/maps.ts'
 import type { Anomaly, Policy, Trim } from './history.ts'
 import { anomaly, type HistoryIndex, type KeyIndex } from './history-index.ts'
 
@@ -34,8 +33,8 @@ export function* retention({ operations, keys, history }: HistoryIndex): Generat
       starts.push({ key, ended, endedMs: operation.endedMs, start: operation.offset })
     }
   }
-  const trimsOf = groupBy(trims, ({ key }) => key)
-  for (const [key, seen] of groupBy(starts, (one) => one.key)) {
+  const trimsOf = Map.groupBy(trims, ({ key }) => key)
+  for (const [key, seen] of Map.groupBy(starts, (one) => one.key)) {
     const view = keys.get(key)
     const policy = history.policies.get(key)
     for (const one of firstOfEach(seen)) {

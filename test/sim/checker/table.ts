@@ -7,7 +7,6 @@
  * - table-resurrected: a deleted key has a value in the end
  * - table-lost: a key has an older value in the end than its last acknowledged one, or none
  */
-import { groupBy } from '../../../src/base/maps.ts'
 import type { Outcome } from './history.ts'
 
 export interface TableWrite {
@@ -61,7 +60,7 @@ export function* readAnomalies(
 /** @param writes in the order in which each key was written */
 export function* finalAnomalies(writes: readonly TableWrite[], read: FinalTableRead): Generator<string> {
   const table = new Map(read.records.map(({ key, number }) => [key, number]))
-  for (const [key, ofKey] of groupBy(writes, (write) => write.key)) {
+  for (const [key, ofKey] of Map.groupBy(writes, (write) => write.key)) {
     const at = ofKey.findLastIndex(({ outcome }) => outcome === 'ok')
     const last = ofKey[at]
     if (last === undefined) continue

@@ -2,7 +2,6 @@
  * hw-regress: the high watermark and the log start that one process sees never go back. stale-hw: the end
  * offset includes every record that was acknowledged with acks=all before the request.
  */
-import { groupBy } from '../../../src/base/maps.ts'
 import type { Anomaly, Bound, Poll } from './history.ts'
 import { anomaly, type HistoryIndex } from './history-index.ts'
 import { type Observation, regressions } from './sweep.ts'
@@ -16,7 +15,7 @@ export function* watermarkRegressions({ operations, history }: HistoryIndex): Ge
     if (operation.kind === 'poll') told.push(...ofPoll(operation))
     else if (operation.kind === 'bound') told.push(ofBound(operation))
   }
-  for (const same of groupBy(told, ({ key, process, what }) => `${key} ${process} ${what}`).values()) {
+  for (const same of Map.groupBy(told, ({ key, process, what }) => `${key} ${process} ${what}`).values()) {
     const lasting = same.filter(
       ({ key, what, value }) => what !== 'log start' || history.earlyStarts?.has(`${key} ${value}`) !== true,
     )
@@ -32,7 +31,7 @@ export function* watermarkRegressions({ operations, history }: HistoryIndex): Ge
 
 export function* staleHighWatermarks({ operations, keys, history }: HistoryIndex): Generator<Anomaly> {
   const bounds = operations.filter((one): one is Bound => one.kind === 'bound' && one.outcome === 'ok')
-  for (const [key, asked] of groupBy(bounds, (bound) => bound.key)) {
+  for (const [key, asked] of Map.groupBy(bounds, (bound) => bound.key)) {
     if (history.unsynced.has(key)) continue
     const known = (keys.get(key)?.sends ?? [])
       .filter((send) => send.outcome === 'ok' && send.acks === -1 && send.offset !== null)

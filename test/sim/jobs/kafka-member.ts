@@ -7,7 +7,6 @@
  */
 import { RejectRecord } from '../../../client/client.ts'
 import { errorName } from '../../../src/base/error-codes.ts'
-import { groupBy } from '../../../src/base/maps.ts'
 import {
   acknowledgeType,
   ShareAcknowledge,
@@ -137,7 +136,7 @@ export class KafkaMember {
       const leaders = new Map<Place, number | undefined>()
       for (const place of assigned)
         leaders.set(place, (await this.#control.leader({ topic, partition: place.partition }))?.nodeId)
-      this.#byLeader = groupBy(assigned, (place) => leaders.get(place) ?? -1)
+      this.#byLeader = Map.groupBy(assigned, (place) => leaders.get(place) ?? -1)
       this.#byLeader.delete(-1)
       this.#wake()
       await sleep(this.#process, heartbeatMs)
@@ -256,7 +255,7 @@ function topicsOf(session: Session, partitions: readonly Place[]) {
   const distinct = [
     ...new Map(pending.map((one) => [`${one.topicId} ${one.partition} ${one.offset}`, one])).values(),
   ]
-  return [...groupBy<Place, string>([...partitions, ...distinct], ({ topicId }) => topicId)].map(
+  return [...Map.groupBy<string, Place>([...partitions, ...distinct], ({ topicId }) => topicId)].map(
     ([topicId, places]) => ({
       topicId,
       partitions: [...new Set(places.map(({ partition }) => partition))].map((partition) => ({

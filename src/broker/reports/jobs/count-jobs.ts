@@ -3,7 +3,6 @@
  * offsets that a group has fetched, and the leaders count the rest.
  */
 
-import { groupBy } from '../../../base/maps.ts'
 import { modernGroupOf } from '../../../machines/groups/lookup.ts'
 import { subscribedTopicsOf } from '../../../machines/groups/modern/group.ts'
 import {
@@ -65,7 +64,7 @@ export async function localJobs(broker: Broker): Promise<GroupJobs[]> {
 export async function localDueJobs(broker: Broker): Promise<GroupLag[]> {
   const tallies = await localTallies(broker)
   await addPartitions(broker, tallies)
-  return [...groupBy(tallies, ({ groupId }) => groupId)].map(([groupId, ofGroup]) => ({
+  return [...Map.groupBy(tallies, ({ groupId }) => groupId)].map(([groupId, ofGroup]) => ({
     groupId,
     topics: ofGroup.map(({ topic: name, ready, active, incomplete }) => ({
       name,
@@ -183,7 +182,7 @@ function storedJobs(stored: StoredProgress | undefined, from: number, to: number
 async function addDeadLetters(broker: Broker, tallies: readonly Tally[]): Promise<void> {
   const { image, coordinators } = broker
   const topicId = image.topics.byName(groupsTopicName)?.id
-  const targets = [...groupBy(tallies, ({ deadLetterTopic }) => deadLetterTopic)].flatMap(
+  const targets = [...Map.groupBy(tallies, ({ deadLetterTopic }) => deadLetterTopic)].flatMap(
     ([name, origins]) => {
       const target = name === null ? undefined : image.topics.byName(name)
       if (target === undefined || topicId === undefined) return []

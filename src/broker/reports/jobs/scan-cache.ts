@@ -5,7 +5,6 @@
 import { partitionPoint } from '../../../base/binary-search.ts'
 import { releaseAll } from '../../../base/buffer-pool.ts'
 import { Faulted, Refused } from '../../../base/errors.ts'
-import { child } from '../../../base/maps.ts'
 import { sumOf } from '../../../base/sum.ts'
 import type { LoopBudget } from '../../../io/loop-budget.ts'
 import { TaskScope } from '../../../io/task-scope.ts'
@@ -161,7 +160,7 @@ export class ScanCache {
     const at = indexOf(chunks, chunk.from)
     if (sizeOf(chunk) > this.#freeBytes || (chunks[at]?.from ?? Infinity) < chunk.to) return
     if (this.#chunks.size === 0) this.#scope.setTimer(sweepMs, () => this.#sweep())
-    child(this.#chunks, partition).set(key, chunks)
+    this.#chunks.getOrInsertComputed(partition, () => new Map()).set(key, chunks)
     const previous = chunks[at - 1]
     if (previous?.to === chunk.from && sizeOf(previous) + sizeOf(chunk) < chunkBytesMin) {
       chunks[at - 1] = {

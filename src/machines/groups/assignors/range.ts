@@ -4,7 +4,6 @@
  * so they keep their ranges when they restart.
  */
 
-import { child } from '../../../base/maps.ts'
 import type { Steps } from '../../../base/steps.ts'
 import type { Assignment } from '../modern/partitions.ts'
 import { WorkCounter } from '../work-counter.ts'
@@ -20,10 +19,12 @@ export function* rangeAssignor(cohorts: readonly Cohort[]): Steps<Map<string, As
     let start = 0
     for (const [at, { id }] of members.slice(0, partitions).entries()) {
       const length = Math.floor(partitions / members.length) + (at < partitions % members.length ? 1 : 0)
-      child(targets, id).set(
-        topicId,
-        Array.from({ length }, (_, step) => start + step),
-      )
+      targets
+        .getOrInsertComputed(id, () => new Map())
+        .set(
+          topicId,
+          Array.from({ length }, (_, step) => start + step),
+        )
       start += length
     }
     if (work.isStepOver(partitions + members.length)) yield

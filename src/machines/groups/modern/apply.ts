@@ -1,6 +1,5 @@
 /** Applies the changes of consumer groups and share groups, and maintains their indexes. */
 import { assert } from '../../../base/assert.ts'
-import { child } from '../../../base/maps.ts'
 import { shareProtocols } from '../member.ts'
 import { type GroupRecord, simpleMembership } from '../state.ts'
 import type { ModernChange } from './changes.ts'
@@ -111,7 +110,7 @@ function setProgress(group: ModernGroup, member: ModernMember, progress: MemberP
     if (ofTopic?.size === 0) owners.delete(topicId)
   }
   for (const [topicId, held] of [...progress.assigned, ...progress.revoking]) {
-    const ofTopic = child(owners, topicId)
+    const ofTopic = owners.getOrInsertComputed(topicId, () => new Map())
     for (const index of held.keys()) ofTopic.set(index, member.id)
   }
 }

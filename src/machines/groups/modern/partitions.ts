@@ -1,5 +1,4 @@
 /** Immutable sets of partitions, by topic id. No topic has an empty entry. */
-import { child } from '../../../base/maps.ts'
 
 /** The partitions of each topic are in ascending order. */
 export type Assignment = ReadonlyMap<string, readonly number[]>
@@ -16,7 +15,7 @@ export class HoldingsBuilder {
   readonly holdings = new Map<string, Map<number, number>>()
 
   add(topicId: string, partition: number, epoch: number): void {
-    child(this.holdings, topicId).set(partition, epoch)
+    this.holdings.getOrInsertComputed(topicId, () => new Map()).set(partition, epoch)
   }
 }
 

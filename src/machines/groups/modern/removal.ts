@@ -1,6 +1,5 @@
 /** Removes members that leave or time out, and starts the timers of a new coordinator. */
 import { assert } from '../../../base/assert.ts'
-import { groupBy } from '../../../base/maps.ts'
 import type { GroupDecision } from '../draft.ts'
 import type { Context } from './context.ts'
 import { canDowngrade, downgrade } from './downgrade.ts'
@@ -21,7 +20,7 @@ export function removeMembers(edit: Edit, memberIds: ReadonlySet<string>): void 
 
 export function expireMembers(context: Context): GroupDecision[] {
   const { state, now } = context
-  const expired = groupBy(state.timers.expired(now.monotonicMs, membersPerTick), ({ groupId }) => groupId)
+  const expired = Map.groupBy(state.timers.expired(now.monotonicMs, membersPerTick), ({ groupId }) => groupId)
   const decisions: GroupDecision[] = []
   for (const [groupId, deadlines] of expired) {
     const group = state.groups.get(groupId)?.modern

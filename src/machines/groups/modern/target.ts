@@ -2,7 +2,6 @@
  * The target assignment of a group. It is computed outside `decide`, in steps and from a snapshot, so that a large
  * group does not stall the event loop. A command then installs it.
  */
-import { groupBy } from '../../../base/maps.ts'
 import type { Steps } from '../../../base/steps.ts'
 import type { Assignor, Cohort } from '../assignors/assignor.ts'
 import { rangeAssignor } from '../assignors/range.ts'
@@ -145,8 +144,8 @@ function* resolveSubscriptions(
 function groupBySubscription(members: readonly ModernMember[]): ModernMember[][] {
   const originOf = ({ profile }: ModernMember) =>
     profile.subscription.regex === '' ? '' : `${profile.clientHost} ${profile.principal}`
-  return [...groupBy(members, ({ profile }) => profile.subscription).values()].flatMap((alike) => [
-    ...groupBy(alike, originOf).values(),
+  return [...Map.groupBy(members, ({ profile }) => profile.subscription).values()].flatMap((alike) => [
+    ...Map.groupBy(alike, originOf).values(),
   ])
 }
 
@@ -167,7 +166,7 @@ function isSameTopics(before: ModernGroup['topics'], topics: readonly AssignedTo
 
 /** The assignor that most members ask for; on a tie, the earlier one of `offered`. */
 export function preferredAssignor(members: readonly ModernMember[], offered: readonly string[]): string {
-  const votes = groupBy(members, ({ profile }) => profile.assignor)
+  const votes = Map.groupBy(members, ({ profile }) => profile.assignor)
   const countOf = (name: string) => votes.get(name)?.length ?? 0
   return offered.reduce(
     (best, name) => (countOf(name) > countOf(best) ? name : best),

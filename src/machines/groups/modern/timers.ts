@@ -1,6 +1,5 @@
 /** When the members of consumer groups and share groups are removed. This is volatile state. */
 import { KeyedHeap } from '../../../base/heap.ts'
-import { child } from '../../../base/maps.ts'
 
 /** The deadlines are in monotonic ms. */
 export interface MemberDeadlines {
@@ -35,7 +34,7 @@ export class MemberTimers {
     const { groupId, memberId, sessionMs, rebalanceMs } = deadlines
     const before = this.of(groupId, memberId)
     if (before !== undefined) this.#heap.delete(before)
-    child(this.#byGroup, groupId).set(memberId, deadlines)
+    this.#byGroup.getOrInsertComputed(groupId, () => new Map()).set(memberId, deadlines)
     this.#heap.set(deadlines, Math.min(sessionMs, rebalanceMs))
   }
 

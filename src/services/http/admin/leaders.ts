@@ -7,7 +7,6 @@ import {
   type TopicMetadata,
   type TopicPartition,
 } from '../../../../client/client.ts'
-import { groupBy } from '../../../base/maps.ts'
 import { callerOf } from '../access/caller.ts'
 import { HttpProblem } from '../problem.ts'
 
@@ -70,7 +69,7 @@ export async function fromLeaders<Row extends TopicPartition>(
 ): Promise<Row[]> {
   const admin = client.admin({ timeoutMs: leaderTimeoutMs })
   const led = partitions.filter(({ leader }) => leader >= 0)
-  const lists = [...groupBy(led, ({ leader }) => leader).values()].map((list) =>
+  const lists = [...Map.groupBy(led, ({ leader }) => leader).values()].map((list) =>
     read(
       admin,
       list.map(({ topic, partition }) => ({ topic, partition })),

@@ -1,6 +1,5 @@
 /** The offsets, sizes and rates of topics, from the reports of all brokers. */
 import type { Client, TopicMetadata } from '../../../../client/client.ts'
-import { groupBy } from '../../../base/maps.ts'
 import { sumOf } from '../../../base/sum.ts'
 import type { ClusterReports, TopicReport } from '../../../broker/status.ts'
 import { fromLeaders } from './leaders.ts'
@@ -35,7 +34,7 @@ export async function offsetsOf(
 ): Promise<ClusterOffsets> {
   if (topics.length === 0) return { topics: new Map(), unreported: [] }
   const { items, unreported } = await reports.topics(topics.map(({ topicId }) => topicId))
-  const reported = groupBy(items, ({ topicId }) => topicId)
+  const reported = Map.groupBy(items, ({ topicId }) => topicId)
   const found = topics.map((metadata) => merged(metadata, reported.get(metadata.topicId) ?? []))
   await listMissing(found, client)
   return { topics: new Map(found.map((topic) => [topic.metadata.topicId, topic])), unreported }

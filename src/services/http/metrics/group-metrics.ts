@@ -1,6 +1,5 @@
 /** The metrics of the groups that this broker coordinates. */
 import type { Client } from '../../../../client/client.ts'
-import { groupBy } from '../../../base/maps.ts'
 import { sumOf } from '../../../base/sum.ts'
 import type { ClusterReports, GroupReport } from '../../../broker/status.ts'
 import { partitionLags } from '../../../machines/groups/partition-lags.ts'
@@ -87,7 +86,7 @@ export const groupMetrics: readonly Metric<GroupTotals>[] = [
     ['type', 'state'],
     'Groups by type (classic, consumer or share) and state.',
     ({ groups }) =>
-      [...groupBy(groups, ({ type, state }) => `${type} ${state}`).values()].flatMap((same) =>
+      [...Map.groupBy(groups, ({ type, state }) => `${type} ${state}`).values()].flatMap((same) =>
         same.slice(0, 1).map((first) => [first, same.length] as const),
       ),
   ),

@@ -1,7 +1,6 @@
 /** Follows a topic from its positions on, through elections and added partitions. */
 import type { KafkaError } from '../../../../client/client.ts'
 import type { LateStart } from '../../../../client/internal.ts'
-import { groupBy } from '../../../base/maps.ts'
 import { nextOffset } from '../../../records/batch.ts'
 import { batchPositions } from '../../../records/scan.ts'
 import type { OfPartition } from '../../gateway/leaders.ts'
@@ -48,7 +47,7 @@ export async function* follow(source: PageSource, positions: Positions): AsyncGe
       .filter((partition) => !polling.has(partition))
       .sort((a, b) => (servedIn.get(a) ?? 0) - (servedIn.get(b) ?? 0))
       .map((partition) => ({ partition, offset: positions.get(partition), maxBytes: partitionBytesMax }))
-    for (const [leader, parts] of groupBy(
+    for (const [leader, parts] of Map.groupBy(
       idle,
       ({ partition }) => reader.leaders.routeOf(topic, partition).leader,
     )) {

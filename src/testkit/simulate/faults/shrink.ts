@@ -3,7 +3,6 @@
  * certain to fail. It need not be the smallest: removing a fault changes the timing that another may depend on.
  * @source Zeller and Hildebrandt, Simplifying and Isolating Failure-Inducing Input (delta debugging)
  */
-import { groupBy } from '../../../base/maps.ts'
 import type { CrashTarget, InjectedFault } from './injector.ts'
 import type { ScheduledFault } from './scheduled-fault.ts'
 
@@ -101,7 +100,7 @@ function crashesAtRequests(faults: Faults, targets: readonly CrashTarget[]): Fau
   const crash = faults.findLast((fault) => fault.kind === 'crash')
   if (crash === undefined) return []
   const { before: _, after: __, ...plain } = crash
-  const chosen = [...groupBy(targets, ({ instance, point }) => `${point} ${instance}`).values()].flatMap(
+  const chosen = [...Map.groupBy(targets, ({ instance, point }) => `${point} ${instance}`).values()].flatMap(
     (ofKind) => {
       const late = ofKind.filter(({ atMs }) => atMs >= crash.atMs / 2)
       return late.length >= 2 ? late.slice(0, 2) : ofKind.slice(-2)

@@ -9,7 +9,6 @@ import {
   type RequestTarget,
   refused,
 } from '../../../../client/internal.ts'
-import { groupBy } from '../../../base/maps.ts'
 import { hasMachine } from '../../../broker/partitions/internal-topics.ts'
 import { isTiered } from '../../../config/tiered-configs.ts'
 import { clusterImage } from '../../../machines/cluster/image.ts'
@@ -152,7 +151,7 @@ export class Source {
   }
 
   byLeader<P extends SourcePartition>(partitions: readonly P[]): [number, P[]][] {
-    return [...groupBy(partitions, (partition) => this.#leaderOf(partition))]
+    return [...Map.groupBy(partitions, (partition) => this.#leaderOf(partition))]
   }
 
   /** @param fromOffset where `remainingBytes` begin */

@@ -25,7 +25,6 @@ import {
   settingsOf,
 } from '../../../../client/internal.ts'
 import { sharingHost } from '../../../base/hosts.ts'
-import { groupBy } from '../../../base/maps.ts'
 import { countSpace, hasProblem, type PartitionProblem } from '../../../broker/health/partition-problems.ts'
 import { hasMachine } from '../../../broker/partitions/internal-topics.ts'
 import { featureLevels } from '../../../machines/cluster/features.ts'
@@ -395,7 +394,7 @@ async function printStatus(status: Status): Promise<void> {
 /** Prints nothing for a cluster without hosts, full disks, drains and balancer. */
 async function printHosts({ brokers, controllersSharingHost, balancer }: Status): Promise<void> {
   const idsOf = (some: Status['brokers']): string => brokerNames(some.map(({ nodeId }) => nodeId))
-  const hosts = groupBy(brokers, ({ hostName }) => hostName)
+  const hosts = Map.groupBy(brokers, ({ hostName }) => hostName)
   const draining = brokers.filter(({ isDraining }) => isDraining)
   const full = brokers.filter(({ isOutOfSpace }) => isOutOfSpace)
   const isBalancing = balancer !== null && !['off', 'unknown'].includes(balancer.state)

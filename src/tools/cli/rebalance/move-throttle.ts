@@ -6,7 +6,6 @@
  * a marker, the rates are set after the first list, and they are removed before the last.
  */
 import { type Admin, KafkaError } from '../../../../client/client.ts'
-import { groupBy } from '../../../base/maps.ts'
 import { addedBy, type Move } from '../../../planner/plan.ts'
 import { CommandError } from '../errors.ts'
 
@@ -64,7 +63,7 @@ export class MoveThrottle {
 
   /** Throttles exactly these moves. */
   async cover(moves: readonly Move[]): Promise<void> {
-    const copying = groupBy(
+    const copying = Map.groupBy(
       moves.filter((move) => addedBy(move).length > 0),
       ({ topic }) => topic,
     )

@@ -24,16 +24,10 @@ export interface BrokerLaunch {
   readonly logLevel: LogLevel
 }
 
-function deferred<T>(): { readonly promise: Promise<T>; resolve(value: T): void } {
-  let resolve: (value: T) => void = () => {}
-  const promise = new Promise<T>((settle) => (resolve = settle))
-  return { promise, resolve }
-}
-
-const stopRequest = deferred<void>()
-const opened = deferred<OpenBroker>()
+const stopRequest = Promise.withResolvers<void>()
+const opened = Promise.withResolvers<OpenBroker>()
 /** The parts of the broker's current run: it is opened again when its metadata log has diverged. */
-let serving = deferred<SupervisedParts>()
+let serving = Promise.withResolvers<SupervisedParts>()
 let ownReadiness = (): Readiness => ({ isReady: false, status: 'starting' })
 let hostReadiness: Readiness = { isReady: false, status: 'starting' }
 
