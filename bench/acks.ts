@@ -62,7 +62,6 @@ const clusters = [
 export const acks: Benchmark<Level> = {
   summary: 'throughput and latency with acks 0, 1 and all; about 5 minutes for one broker, and 7 for three',
   flags: [...peerFlags, 'rounds'],
-  usesImageNode: true,
   scenarios: clusters.flatMap(({ part, label, brokers }) =>
     ['0', '1', 'all'].map((acks) => ({
       name: `${part}-${acks}`,

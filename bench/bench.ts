@@ -4,7 +4,7 @@ import { argumentsOf, exitWithUsage } from '../test/support/arguments.ts'
 import type { Results } from './benchmark.ts'
 import { type Scenario, select } from './benchmark.ts'
 import { benchmarks, isBenchmarkName } from './benchmarks.ts'
-import { executableIn, findImageNode, versionOf } from './builds.ts'
+import { executableIn, versionOf } from './builds.ts'
 import { keepPageCacheFull } from './page-cache.ts'
 import { readResults, runOf, saveResults } from './results.ts'
 import { useOwnTemporaryDirectory } from './scratch.ts'
@@ -41,7 +41,7 @@ ${list.join('\n')}
   --seconds N         the length of a turn
   --build DIRECTORY   compare with this built checkout of lograft instead of Kafka
   --kafka             with --build: compare with both
-  --node PATH         the Node of lograft's brokers, or of the clients in typed; most comparisons with Kafka otherwise use the image's
+  --node PATH         the Node of lograft's brokers, or of the clients in typed
   --alone             run lograft without a peer
   --node-flag=FLAG    pass a flag to lograft's brokers, such as --cpu-prof; repeatable
 
@@ -95,7 +95,7 @@ if (problem !== undefined) exitWithUsage(problem, usage)
 useOwnTemporaryDirectory()
 if (fillsPageCache) keepPageCacheFull()
 const scenarios = select(benchmark.scenarios, chosen)
-const node = flags.node ?? (benchmark.usesImageNode ? findImageNode() : undefined)
+const { node } = flags
 const results: Results = {}
 const saved = readResults(name)
 // Neither a late failure nor Ctrl-C may cost the scenarios before it.
@@ -111,7 +111,7 @@ process.once('exit', () =>
   ),
 )
 for (let run = 1; run <= Number(runs); run++) {
-  for await (const [scenario, samples] of benchmark.run(scenarios, { ...flags, node, quick, run })) {
+  for await (const [scenario, samples] of benchmark.run(scenarios, { ...flags, quick, run })) {
     results[scenario.name] = [...(results[scenario.name] ?? []), runOf(samples, node && versionOf(node))]
     if (save) saveResults(name, results)
     process.stderr.write(

@@ -70,8 +70,6 @@ export interface Options extends Flags {
 export interface Benchmark<S extends Scenario = Scenario> {
   readonly summary: string
   readonly flags: readonly (keyof Flags)[]
-  /** Whether the default of `--node` is the Node of the container image. */
-  readonly usesImageNode?: boolean
   readonly scenarios: readonly S[]
   /** One run. It starts its own processes, and stops them. */
   run(scenarios: readonly S[], options: Options): AsyncIterable<[S, Samples]>

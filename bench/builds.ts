@@ -4,7 +4,7 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, symlinkSync }
 import { tmpdir } from 'node:os'
 import { delimiter, dirname, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { notInstalled, toolsDirectory } from '../test/install/cache.ts'
+import { toolsDirectory } from '../test/install/cache.ts'
 import type { Options } from './benchmark.ts'
 import type { Contestant } from './turns.ts'
 
@@ -22,14 +22,6 @@ const copies = new Map<string, string>()
 export const executableIn = (checkout: string) => resolve(checkout, 'build/bundle/cli/lograft.js')
 
 export const versionOf = (node: string) => execFileSync(node, ['--version'], { encoding: 'utf8' }).trim()
-
-/** The Node of the container image, if it is installed. */
-export function findImageNode(): string | undefined {
-  const node = join(toolsDirectory, 'base-image/bin/node')
-  if (existsSync(node)) return node
-  process.stderr.write(`${notInstalled("the image's Node")}, so the brokers run on ${process.version}\n`)
-  return undefined
-}
 
 /** This checkout, and that of `--build`. */
 export function buildsOf({ build, node }: Options): Build[] {

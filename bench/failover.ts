@@ -18,7 +18,6 @@ const clientTimeoutMs = 250
 export const failover: Benchmark<Failure> = {
   summary: 'the longest wait for an acknowledgement when a leader is killed or goes silent',
   flags: [...peerFlags, 'rounds'],
-  usesImageNode: true,
   scenarios: [
     { name: 'kill', title: 'kill -9 of the leader, three brokers', interrupt: kill },
     {

@@ -5,7 +5,6 @@ import { sumOf } from '../src/base/sum.ts'
 import { argumentsOf, exitWithUsage } from '../test/support/arguments.ts'
 import { select } from './benchmark.ts'
 import { benchmarks } from './benchmarks.ts'
-import { findImageNode, versionOf } from './builds.ts'
 import { SharedClusters, type SharingOptions } from './clusters.ts'
 import { type Part, parts, pendingSteps, type Step } from './release-plan.ts'
 import { readResults, runOf, saveResults } from './results.ts'
@@ -43,7 +42,6 @@ if (!quick && (await busyCores()) > otherCoresMax)
   exitWithUsage('other programs keep this machine busy, and published results need an idle one', usage)
 
 useOwnTemporaryDirectory()
-const imageNode = findImageNode()
 for (const part of parts.filter(({ name }) => names.includes(name))) {
   await using clusters = new SharedClusters()
   for (const step of quick ? part.steps : pendingSteps(part, readResults)) await measure(step, clusters)
@@ -51,10 +49,9 @@ for (const part of parts.filter(({ name }) => names.includes(name))) {
 
 async function measure({ benchmark: name, scenarios, ...schedule }: Step, clusters: SharedClusters) {
   const benchmark = benchmarks[name]
-  const node = benchmark.usesImageNode ? imageNode : undefined
-  const options: SharingOptions = { ...schedule, node, quick, run: 1, clusters }
+  const options: SharingOptions = { ...schedule, quick, run: 1, clusters }
   for await (const [scenario, samples] of benchmark.run(select(benchmark.scenarios, scenarios), options)) {
-    const results = { [scenario.name]: [runOf(samples, node && versionOf(node))] }
+    const results = { [scenario.name]: [runOf(samples)] }
     if (!quick) saveResults(name, results)
     const lines = [
       `${name}: measured ${scenario.name} after ${(process.uptime() / 60).toFixed(1)} minutes`,

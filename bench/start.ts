@@ -10,7 +10,6 @@ const idleMs = 2000
 export const start: Benchmark<Scenario & { readonly brokers: number }> = {
   summary: 'the start of an empty cluster, and its memory when idle',
   flags: [...peerFlags, 'rounds'],
-  usesImageNode: true,
   scenarios: [
     {
       name: 'one',

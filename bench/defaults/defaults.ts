@@ -17,7 +17,6 @@ import { backlog, usualTurnSeconds, type Workload, workloads } from './workloads
 export const defaults: Benchmark<Workload> = {
   summary: 'real clients, with default settings on both sides; about half an hour',
   flags: [...peerFlags, 'rounds', 'seconds'],
-  usesImageNode: true,
   scenarios: workloads,
   run,
 }

@@ -52,7 +52,6 @@ export const everyday: Benchmark<Row> = {
   summary:
     'the CPU time of three brokers for small records on few and many partitions, and for offset commits',
   flags: [...peerFlags, 'rounds', 'seconds'],
-  usesImageNode: true,
   scenarios: [records(48), records(6), records(600), commits],
   async *run(chosen, options) {
     await using loads = new Loads()

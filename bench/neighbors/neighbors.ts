@@ -105,7 +105,6 @@ async function restartEach({ cluster }: SharedCluster): Promise<Sample> {
 export const neighbors: Benchmark<Row> = {
   summary: 'the latency of a quiet producer while others do heavy work on its brokers',
   flags: [...peerFlags, 'rounds', 'seconds'],
-  usesImageNode: true,
   scenarios: [...oneBroker, ...threeBrokers].flatMap(({ rows }) => rows),
   async *run(chosen, options) {
     yield* measureOn(1, oneBroker, chosen, options)

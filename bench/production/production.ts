@@ -14,7 +14,6 @@ export const production: Benchmark<Workload> = {
   summary:
     'commits, transactions, compaction, TLS, restarts and a replaced broker; about 15 minutes for a part',
   flags: [...peerFlags, 'rounds', 'seconds'],
-  usesImageNode: true,
   scenarios: [...oneBrokerWorkloads, ...threeBrokerWorkloads],
   async *run(chosen, options) {
     await using loads = new Loads()

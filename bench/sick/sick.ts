@@ -18,7 +18,6 @@ const dyingMs = 1000
 export const sick: Benchmark<SickRow> = {
   summary: 'one broker of three has a hung or slow disk, little CPU time or a lossy link; needs root',
   flags: ['build', 'node', 'rounds', 'seconds'],
-  usesImageNode: true,
   scenarios: sickRows,
   run: oneByOne(({ fault, product }, options) =>
     inTurns<Contestant>(

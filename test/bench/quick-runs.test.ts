@@ -75,25 +75,12 @@ const cases: readonly Case[] = [
   { args: ['micro'], metric: 'crc32c of 64 KiB, µs', columns: 1 },
 ]
 
-/** These default to the image's Node, for which they would download and compile the lz4 addon. */
-const onImageNode = new Set<unknown>([
-  'defaults',
-  'acks',
-  'production',
-  'everyday',
-  'failover',
-  'sick',
-  'neighbors',
-  'start',
-])
-
 const units = cases.map((one) => ({ ...one, name: one.args.join(' ').replace(root, '.') }))
 
 for (const { name, args, metric, columns, skip = false } of selectedUnits(units)) {
   t.test(name, { skip, timeout }, async (test) => {
     t.setTimeout(timeout)
-    const node = onImageNode.has(args[0]) ? ['--node', process.execPath] : []
-    const { code, stdout, stderr } = await attempt(process.execPath, [program, ...args, ...node, '--quick'], {
+    const { code, stdout, stderr } = await attempt(process.execPath, [program, ...args, '--quick'], {
       timeoutMs: timeout,
     })
     test.equal(code, 0, 'it succeeds', { stderr })

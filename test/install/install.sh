@@ -2,22 +2,22 @@
 # `npm run test:install [PART...]`: installs what tests declare with `// @needs`. A part that is up to date is left alone.
 #
 #   debian   kcat, Python clients, Chromium and more, with apt-get; needs root or sudo
-#   kafka    Apache Kafka's jars; needs JDK 17 and Maven
+#   kafka    Apache Kafka's jars; needs JDK 25 and Maven 3.10
 #   kafka-next  the Java client of the newest Kafka; likewise
 #   confluent  the Java client of Confluent's registry; likewise
-#   flink    Apache Flink's jars; needs JDK 17 and Maven
+#   flink    Apache Flink's jars; likewise
 #   spark    Apache Spark's jars; likewise
 #   debezium Debezium's connector for PostgreSQL; likewise
-#   python   Confluent's serializers in a virtual environment; needs Python 3
-#   openapi  schemathesis, in a virtual environment of its own; needs Python 3.10 or newer
-#   go       the Go clients, into Go's own caches; needs Go
+#   python   Confluent's serializers in a virtual environment; needs Python 3.15
+#   openapi  schemathesis, in a virtual environment of its own; likewise
+#   go       the Go clients, into Go's own caches; needs Go 1.27
 #   smoke    jest, vitest and axe-core, which CI uses too
 #   recipes  pg, PGlite and AWS's signer for MSK, which examples import
-#   node     ts-jest, TypeScript 5, NestJS and the package linters, for the tests of the packed tarball; the registry's clients; what simulate runs
+#   node     ts-jest, TypeScript 6, NestJS and the package linters, for the tests of the packed tarball; the registry's clients; what simulate runs
 #   bullmq   BullMQ and Debian's Redis, for the queues benchmark; Redis needs root or sudo
 #   nats     NATS's server and its Node client, for the tables benchmark; needs Go
 #   runtimes Bun, Deno and Yarn 1, from their makers' npm packages
-#   image    the Node and npm of the Dockerfile's base image, for the tests of docker/ and of native code; needs Linux
+#   image    the Node and npm of the Dockerfile's base image, for the tests of docker/; needs Linux
 #   buildah  buildah, and two Debian systems for the Dockerfile's base images; needs root or sudo
 #   wine     Windows' Node, and a Debian 13 system with Wine; needs x64, and root or sudo
 #   kubernetes  etcd, the API server, the controller manager and kubectl, from conda-forge; needs micromamba
@@ -76,11 +76,11 @@ install_apt() {
 install_debian() { install_apt "${packages[@]}"; }
 
 install_jars() {
-  need javac 'install JDK 17 or newer'
+  need javac 'install JDK 25 or newer'
   if is_current "$1" "$1.pom.xml"; then return; fi
-  need mvn 'install Maven'
+  need mvn 'install Maven 3.10 or newer'
   rm -rf "${cache:?}/$1.partial"
-  mvn -q -B -f "$1.pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
+  mvn -q -B -f "$1.pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies \
     -DoutputDirectory="$cache/$1.partial"
   rm -rf "${cache:?}/$1"
   mv "$cache/$1.partial" "$cache/$1"
@@ -89,7 +89,7 @@ install_jars() {
 
 install_venv() {
   if is_current "$1" "$2" && "$cache/$1/bin/python" -c '' 2>/dev/null; then return; fi
-  need python3 'install Python 3'
+  need python3 'install Python 3.15 or newer'
   python3 -m venv --clear "$cache/$1"
   "$cache/$1/bin/python" -m pip install --quiet --disable-pip-version-check -r "$2"
   mark_current "$1" "$2"

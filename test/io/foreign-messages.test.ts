@@ -1,11 +1,9 @@
-// @needs image
+// @slow
 /** The bundled broker and client, in processes where others also use the `parentPort` of every thread. */
-import { existsSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { Client } from '../../client/client.ts'
-import { baseImageNode } from '../docker/tools.ts'
-import { notInstalled } from '../install/cache.ts'
 import { newDirectory } from '../support/directory.ts'
 import { executable, nextLine, spawnServer, stop } from '../support/processes.ts'
 import { whole } from '../support/whole.ts'
@@ -14,7 +12,6 @@ const timeout = 120_000
 t.setTimeout(3 * timeout)
 
 const directory = newDirectory(t)
-const newestNode = join(baseImageNode, 'bin/node')
 const value = 'line '.repeat(100_000)
 
 function script(name: string, source: string): string {
@@ -74,11 +71,10 @@ async function useThreads(t: Test, node: readonly string[], env: NodeJS.ProcessE
   return logged.join('\n')
 }
 
-const skip = !existsSync(newestNode) && notInstalled(newestNode)
 const failure = /thread\.failed|compression thread/
 
-t.test('under node --watch, every record reaches its own topic', { skip, timeout }, async (t) => {
-  t.notMatch(await useThreads(t, [newestNode, '--watch'], {}, 1), failure)
+t.test('under node --watch, every record reaches its own topic', { timeout }, async (t) => {
+  t.notMatch(await useThreads(t, [process.execPath, '--watch'], {}, 1), failure)
 })
 
 t.test('the messages of a preloaded agent are neither tasks nor outcomes', { timeout }, async (t) => {

@@ -1,5 +1,5 @@
 // @slow
-/** c-decoders.test.ts runs this file on the Node of the container image too. */
+/** c-decoders.test.ts runs this file without addons too. */
 import t from 'tap'
 import { Refused } from '../../src/base/errors.ts'
 import { cGzip } from '../../src/records/c-decoders.ts'

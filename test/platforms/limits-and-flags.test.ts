@@ -1,18 +1,14 @@
-// @needs image linux
-/** The limits and flags of docs/deployment.md that have their effect only on the newest Node. */
+// @needs linux
+/** The limits and flags of docs/deployment.md. */
 import { spawnSync } from 'node:child_process'
-import { existsSync } from 'node:fs'
-import { join } from 'node:path'
 import t from 'tap'
-import { baseImageNode } from '../docker/tools.ts'
-import { notInstalled } from '../install/cache.ts'
 import { newDirectory } from '../support/directory.ts'
 import { executable } from '../support/processes.ts'
 
 const timeout = 120_000
 t.setTimeout(2 * timeout)
-const node = join(baseImageNode, 'bin/node')
-const options = { timeout, skip: !existsSync(node) && notInstalled(node) }
+const node = process.execPath
+const options = { timeout, skip: process.platform !== 'linux' && 'platform: the limits are those of Linux' }
 const source = (path: string): string => JSON.stringify(new URL(`../../src/${path}`, import.meta.url))
 
 t.test('a thread survives a limit that leaves no address space for WebAssembly', options, async (t) => {
