@@ -37,7 +37,7 @@ t.test('numbers come back', async (t) => {
       reader.expectEnd('it')
       return Object.is(read, value)
     })
-    fc.assert(property)
+    await fc.assert(property)
     t.pass(method)
   }
 })
@@ -111,7 +111,7 @@ t.test('text comes back, and in the bytes of UTF-8', async (t) => {
     if (!reader.buffer.includes(utf8)) return false
     return reader.string('a') === text && reader.compactNullableString('b') === text && reader.remaining === 0
   })
-  fc.assert(property)
+  await fc.assert(property)
   for (const size of [0, 63, 64, 65, stringSizeMax]) {
     const text = 'a'.repeat(size)
     t.equal(written((writer) => writer.compactString(text)).compactString('f'), text, `${size} letters`)
@@ -205,7 +205,7 @@ t.test('messages of all sizes, several at once and one after the other, keep apa
       return finished.every((pieces, i) => Buffer.concat(pieces).equals(expected[i] as Buffer))
     },
   )
-  t.doesNotThrow(() => fc.assert(property, { numRuns: 100 }))
+  await t.resolves(fc.assert(property, { numRuns: 100 }))
 })
 
 t.test('a sized part is intact when its size needs more space than the slab has left', async (t) => {

@@ -47,7 +47,7 @@ t.test('crc32c continues from the checksum of the bytes before', async () => {
     const whole = crc32cByTables(Buffer.concat([a, b]))
     return crc32c(b, crc32c(a)) === whole && crc32cByTables(b, crc32cByTables(a)) === whole
   }
-  fc.assert(fc.property(part, part, isContinued), { examples: [[Buffer.alloc(0), Buffer.alloc(0)]] })
+  await fc.assert(fc.property(part, part, isContinued), { examples: [[Buffer.alloc(0), Buffer.alloc(0)]] })
 })
 
 t.test('the WebAssembly module compiles, so the tests above do not fall back to the tables', async (t) => {

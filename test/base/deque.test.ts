@@ -23,5 +23,5 @@ t.test('a deque behaves like an array', async (t) => {
       )
     }
   })
-  t.doesNotThrow(() => fc.assert(property))
+  await t.resolves(fc.assert(property))
 })

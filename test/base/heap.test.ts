@@ -32,7 +32,7 @@ t.test('a heap answers as a sorted list would, whatever is set, moved and remove
       )
     },
   )
-  fc.assert(property, { numRuns: 500 })
+  await fc.assert(property, { numRuns: 500 })
   t.pass('500 sequences')
 })
 

@@ -33,5 +33,5 @@ t.test('an address is what Node takes for one', async (t) => {
     const text = parts.join('')
     return (canonicalAddress(text) !== null) === (isIP(text) !== 0)
   })
-  t.doesNotThrow(() => fc.assert(property, { numRuns: 3000 }))
+  await t.resolves(fc.assert(property, { numRuns: 3000 }))
 })

@@ -13,7 +13,7 @@ t.test('bytes and text of a uuid', async (t) => {
     back.fill(0, at, at + 16)
     return putUuid(back, at, text.toUpperCase()) && back.equals(buffer)
   })
-  fc.assert(property)
+  await fc.assert(property)
   t.equal(uuidAt(Buffer.alloc(16), 0), zeroUuid)
 })
 

@@ -308,7 +308,7 @@ function check(what: string, actual: unknown, wanted: unknown): void {
 }
 
 t.test('a log equals a plain array after any sequence of operations', async (t) => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.integer({ min: 0, max: 1 << 30 }),
     fc.array(operation, { minLength: 10, maxLength: 60, size: 'max' }),
     async (seed, operations) => {
@@ -323,11 +323,7 @@ t.test('a log equals a plain array after any sequence of operations', async (t) 
   const [seed, path] = process.env.LOG_MODEL_REPLAY?.split(' ') ?? []
   const replay =
     seed === undefined || path === undefined ? {} : { seed: Number(seed), path, endOnFailure: true }
-  const result = await fc.check(property, { numRuns: runs, ...replay })
-  const report = result.failed
-    ? `${(result.errorInstance as Error).stack}\n${fc.defaultReportMessage(result)}`
-    : `${runs} runs`
-  t.equal(result.failed, false, report)
+  await t.resolves(fc.assert(property, { numRuns: runs, ...replay }))
 })
 
 t.test('a truncation at any step of a sync leaves nothing durable that a power loss removes', async (t) => {

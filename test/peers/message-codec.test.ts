@@ -185,7 +185,7 @@ function joined(all: readonly PeerMessage[]): unknown[] {
 }
 
 t.test('messages are decoded as they were encoded, in whatever pieces they arrive', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(messages, { minLength: 1, maxLength: 3 }),
       fc.integer({ min: 1, max: 5000 }),
@@ -306,7 +306,7 @@ t.test('a valid frame with invalid messages is refused as malformed', async (t) 
   const frame = decoder.next()
   if (frame === null) throw new Error('the frame is complete')
   let refused = 0
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.nat(frame.head.length - 1),
       fc.nat(255),

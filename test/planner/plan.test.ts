@@ -69,7 +69,7 @@ const clusters = (options: { racks?: boolean; sameFactor?: boolean } = {}) =>
     })
 
 const holds = <T>(arbitrary: fc.Arbitrary<T>, property: (value: T) => boolean) =>
-  fc.defaultReportMessage(fc.check(fc.property(arbitrary, property), runs)) ?? 'holds'
+  fc.assert(fc.property(arbitrary, property), runs)
 const anyCluster = fc.oneof(clusters(), clusters({ racks: true }))
 
 t.test('every partition keeps or reaches its factor, on distinct brokers of the goal', async (t) => {
@@ -81,7 +81,7 @@ t.test('every partition keeps or reaches its factor, on distinct brokers of the 
         replicas.every((id) => id <= goal.brokers.length),
     ),
   )
-  t.equal(outcome, 'holds')
+  await t.resolves(outcome)
 })
 
 t.test(
@@ -93,7 +93,7 @@ t.test(
         (counts) => range(counts) <= 1,
       )
     })
-    t.equal(outcome, 'holds')
+    await t.resolves(outcome)
   },
 )
 
@@ -102,7 +102,7 @@ t.test('with one replication factor, leaders differ by at most one overall', asy
     const { after, leaders } = rebalance(before, goal)
     return range(leaders(after)) <= 1
   })
-  t.equal(outcome, 'holds')
+  await t.resolves(outcome)
 })
 
 t.test('each partition is in as many racks as possible, and the brokers of a rack are even', async (t) => {
@@ -117,7 +117,7 @@ t.test('each partition is in as many racks as possible, and the brokers of a rac
       [after, ...topics].map(replicas).every(isEvenInRacks)
     )
   })
-  t.equal(outcome, 'holds')
+  await t.resolves(outcome)
 })
 
 t.test('the result of a plan needs no further move', async (t) => {
@@ -125,7 +125,7 @@ t.test('the result of a plan needs no further move', async (t) => {
     anyCluster,
     ({ before, goal }) => planRebalance(rebalance(before, goal).after, goal).length === 0,
   )
-  t.equal(outcome, 'holds')
+  await t.resolves(outcome)
 })
 
 t.test(
@@ -140,7 +140,7 @@ t.test(
       })
       return copies <= sum(needed) + (topics.length * goal.brokers.length) / 2
     })
-    t.equal(outcome, 'holds')
+    await t.resolves(outcome)
   },
 )
 
@@ -157,7 +157,7 @@ t.test(
         return copies <= sum(replicas(after).slice(-added)) * 1.05 + topics.length
       },
     )
-    t.equal(outcome, 'holds')
+    await t.resolves(outcome)
   },
 )
 

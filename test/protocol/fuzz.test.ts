@@ -97,7 +97,7 @@ t.test('what is encoded decodes to itself, whatever it is', async (t) => {
           deepStrictEqual(restrict(decoded, value), value)
           deepStrictEqual(Object.keys(decoded), Object.keys(shape))
         })
-        fc.assert(property, { numRuns: isLongRun ? 100 : 4 })
+        await fc.assert(property, { numRuns: isLongRun ? 100 : 4 })
       }
     }
     t.pass(api.name)
@@ -141,6 +141,6 @@ t.test('damaged messages are malformed, or mean something: nothing else, and not
       }
     },
   )
-  fc.assert(property, { numRuns: 20_000 })
+  await fc.assert(property, { numRuns: 20_000 })
   t.ok(refused > 5000 && meant > 1000, `${refused} malformed, ${meant} read`)
 })

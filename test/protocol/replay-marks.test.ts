@@ -23,7 +23,7 @@ t.test('marks are a set of offsets, and survive their encoding', async (t) => {
       [0, ...offsets].find((offset) => !expected.includes(offset)),
     )
   })
-  t.doesNotThrow(() => fc.assert(property))
+  await t.resolves(fc.assert(property))
 })
 
 t.test('the stored form', async (t) => {

@@ -103,7 +103,7 @@ t.test('small inputs of any shape survive', async (t) => {
     .array(fc.tuple(fc.integer({ min: 0, max: 3 }), fc.integer({ min: 1, max: 90 })), { maxLength: 40 })
     .map((runs) => Buffer.concat(runs.map(([byte, count]) => Buffer.alloc(count, byte))))
   for (const writer of compressing) {
-    fc.assert(
+    await fc.assert(
       fc.property(input, (plain) => {
         const packed = writer.compress(plain)
         return same(writer.codec).every((reader) => reader.expand(packed, plain.length).equals(plain))

@@ -32,7 +32,7 @@ const record = fc.record({
 
 t.test('records come back as they were appended', async (t) => {
   const options = fc.record({ codec: fc.constantFrom(...codecs), base: fc.nat(2 ** 50) })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(record, { minLength: 1, maxLength: 30 }), options, (records, { codec, base }) => {
       const builder = new BatchBuilder({ codec })
       for (const content of records) builder.append(content)

@@ -13,13 +13,13 @@ t.test('varints of 32 and 64 bits', async () => {
   const buffer = Buffer.alloc(16)
   const int32 = fc.integer()
   const int53 = fc.oneof(fc.maxSafeInteger(), fc.integer())
-  fc.assert(
+  await fc.assert(
     fc.property(int32, (value) => {
       const end = writeVarint(buffer, 0, value)
       return new RecordCursor(buffer, 0, end).varint() === value && end === varintSize(value)
     }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(int53, (value) => {
       const end = writeVarlong(buffer, 0, value)
       return new RecordCursor(buffer, 0, end).varlong() === value && end === varlongSize(value)

@@ -86,7 +86,7 @@ t.test('under unchanged conditions the transfers end, and each goes to a broker 
       isPinned = transfer.reason === 'requested' && leader.condition === 'degraded'
     }
   })
-  fc.assert(property, { numRuns: 3000 })
+  await fc.assert(property, { numRuns: 3000 })
   t.equal(reasons.size, 7, 'every rule that the scenes can reach has fired')
 })
 

@@ -184,7 +184,7 @@ t.test(
   { skip, timeout: 600_000 },
   async (t) => {
     const seen = new Set<string>()
-    const property = fc.asyncProperty(configuration, async (generated) => {
+    const property = fc.property(configuration, async (generated) => {
       const listeners = generated.listeners.map((one, at) => ({ ...one, name: names[at] ?? '' }))
       const { broker, bound, httpHost } = await start(generated, listeners)
       const holders = listeners

@@ -1,6 +1,6 @@
 /** fast-check with a fixed seed, so that the same commit gives the same result. */
 // biome-ignore lint/style/noRestrictedImports: this is the one place that configures it
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { testSeed } from './seed.ts'
 
 fc.configureGlobal({ seed: testSeed })

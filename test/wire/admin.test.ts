@@ -236,7 +236,7 @@ t.test('@platformatic/kafka', async (t) => {
   consumer.topics.trackAll(topic)
   await consumer.joinGroup({ sessionTimeout: 10_000, rebalanceTimeout: 10_000, heartbeatInterval: 500 })
   const groups = await admin.describeGroups({ groups: [group] })
-  t.match(groups.get(group), { id: group, state: 'STABLE' })
+  t.match(groups.get(group), { id: group, state: 'Stable' })
   t.equal(groups.get(group)?.members.size, 1)
   await consumer.leaveGroup()
   await consumer.close()

@@ -91,9 +91,9 @@ function settle(
   throw new Error('it does not converge')
 }
 
-function holds(shape: Shape, property: (view: BalancerView) => unknown): string {
+function holds(shape: Shape, property: (view: BalancerView) => unknown): Promise<void> {
   const checked = fc.property(clusters(shape), (view) => property(view) !== false)
-  return fc.defaultReportMessage(fc.check(checked, { seed: 7, numRuns: isLongRun ? 2000 : 30 })) ?? 'holds'
+  return fc.assert(checked, { seed: 7, numRuns: isLongRun ? 2000 : 30 })
 }
 
 t.test('it converges, and no move shares a host, loses a live replica or overfills a disk', async (t) => {
@@ -108,10 +108,7 @@ t.test('it converges, and no move shares a host, loses a live replica or overfil
       )
     )
   }
-  t.equal(
-    holds({ hasFaults: true, bytesMax: 200 }, (view) => settle(view, isSafe)),
-    'holds',
-  )
+  await t.resolves(holds({ hasFaults: true, bytesMax: 200 }, (view) => settle(view, isSafe)))
 })
 
 t.test('in the end, a replica is on an absent or draining broker only if it cannot leave', async (t) => {
@@ -129,7 +126,7 @@ t.test('in the end, a replica is on an absent or draining broker only if it cann
       )
     })
   })
-  t.equal(outcome, 'holds')
+  await t.resolves(outcome)
 })
 
 t.test(
@@ -148,7 +145,7 @@ t.test(
         )
       )
     })
-    t.equal(outcome, 'holds')
+    await t.resolves(outcome)
   },
 )
 
@@ -162,7 +159,7 @@ t.test('an even cluster yields no move, although its traffic is noisy', async (t
     })
     return runSteps(decide(viewOf(brokers, partitions))).moves.length === 0
   })
-  t.notOk(fc.check(isStill, { seed: 7, numRuns: 10 }).failed)
+  await t.resolves(fc.assert(isStill, { seed: 7, numRuns: 10 }))
 })
 
 t.test(
@@ -185,7 +182,7 @@ t.test(
         runSteps(planMoves(after, goal)).moves.length === 0
       )
     })
-    t.equal(outcome, 'holds')
+    await t.resolves(outcome)
   },
 )
 

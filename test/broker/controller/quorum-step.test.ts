@@ -60,7 +60,7 @@ t.test(
       assert.equal(after.voters.length, Math.min(target.length, present.length))
       assert(target.every((id) => facts.retired.has(id) || after.voters.includes(id)))
     })
-    t.doesNotThrow(() => fc.assert(property, { numRuns: 2000 }))
+    await t.resolves(fc.assert(property, { numRuns: 2000 }))
   },
 )
 
@@ -74,15 +74,16 @@ t.test('outdated voters never lower the majority, and are not counted on for it'
     if (facts.voters.some((id) => outdated.includes(id)))
       assert.equal(nextQuorumStep(after).type, able.length < needed ? 'blocked' : 'wait')
   })
-  t.doesNotThrow(() => fc.assert(property, { numRuns: 2000 }))
+  await t.resolves(fc.assert(property, { numRuns: 2000 }))
 })
 
 t.test(
   'a decommission during a disk replacement keeps a majority of the remaining controllers',
   async (t) => {
+    const [facts] = await fc.sample(anyFacts, { numRuns: 1 })
     const stepOf = (stored: number[], voters: number[], connected: number[]) =>
       nextQuorumStep({
-        ...fc.sample(anyFacts, 1)[0]!,
+        ...facts!,
         ...{ stored, voters, connected, inSync: connected },
         ...{ retired: new Set<number>(), leaving: [3], outdated: [4] },
       })

@@ -312,7 +312,7 @@ t.test(
         model.run({ op: 'wait', ms: 10 })
       }
     })
-    t.doesNotThrow(() => fc.assert(property, runs(150)))
+    await t.resolves(fc.assert(property, runs(150)))
   },
 )
 

@@ -65,7 +65,7 @@ t.test(
         assert.equal(list.size, model.length)
       }
     })
-    t.doesNotThrow(() => fc.assert(property, runs(60)))
+    await t.resolves(fc.assert(property, runs(60)))
   },
 )
 

@@ -72,7 +72,7 @@ for (const [api, request] of requests) {
       cut: fc.option(fc.nat(100)),
     })
     let answered = 0
-    const property = fc.asyncProperty(damage, async ({ version, bytes, cut }) => {
+    const property = fc.property(damage, async ({ version, bytes, cut }) => {
       const whole = frameOf(api, version, request(version) as never, 1)
       // The first bytes are the size and select the API.
       for (const [at, byte] of bytes) if (12 + at < whole.length) whole[12 + at] = byte

@@ -58,7 +58,7 @@ t.test('every module below src has its counterpart in kafkajs', async (t) => {
 })
 
 t.test('a key has the same partition with each partitioner', async (t) => {
-  const keys = fc.sample(
+  const keys = await fc.sample(
     fc.oneof(
       fc.string({ unit: 'binary' }),
       fc.uint8Array({ maxLength: 40 }).map((bytes) => Buffer.from(bytes)),

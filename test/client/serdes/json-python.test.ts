@@ -111,14 +111,14 @@ const readAll = (serde: Serde<unknown>, { topic, part }: Case, records: readonly
 const schemaOf = ({ schema }: Shape) => stringifyWithBigints({ title: 'Row', ...schema })
 
 const shapesOf = (part: Part, count: number) =>
-  fc.sample(fieldsOf(part === 'key' ? keyScalars : valueScalars, 2), count)
+  fc.sample(fieldsOf(part === 'key' ? keyScalars : valueScalars, 2), { numRuns: count })
 
 for (const part of ['key', 'value'] as const)
   t.test(`each side reads the ${part}s of the other`, { skip }, async (t) => {
     const runs: [Serde<unknown>, Case][] = []
-    for (const [at, fields] of shapesOf(part, 30).entries()) {
+    for (const [at, fields] of (await shapesOf(part, 30)).entries()) {
       const shape = objectOf(fields, Object.keys(fields))
-      const [topic, values] = [`rows-${at}`, fc.sample(shape.values, 8)]
+      const [topic, values] = [`rows-${at}`, await fc.sample(shape.values, { numRuns: 8 })]
       for (const schema of [schemaOf(shape), null]) {
         const serde = schema === null ? json() : jsonSchema(registry, schema)
         runs.push([
@@ -141,11 +141,12 @@ for (const part of ['key', 'value'] as const)
   })
 
 t.test('both sides refuse the same values', { skip }, async (t) => {
-  const cases = shapesOf('value', 30).map((fields, at): Case => {
+  const cases: Case[] = []
+  for (const [at, fields] of (await shapesOf('value', 30)).entries()) {
     const shape = objectOf(fields, Object.keys(fields))
-    const values = fc.sample(shape.values, 8).map(altered)
-    return { topic: `altered-${at}`, part: 'value', schema: schemaOf(shape), values, records: [] }
-  })
+    const values = (await fc.sample(shape.values, { numRuns: 8 })).map(altered)
+    cases.push({ topic: `altered-${at}`, part: 'value', schema: schemaOf(shape), values, records: [] })
+  }
   const outcomes = await askPython<Outcome>('json_peer.py', url, cases)
   for (const [at, { topic, schema, values }] of cases.entries()) {
     const serde = jsonSchema(registry, schema ?? '')
@@ -163,11 +164,14 @@ t.test('both sides refuse the same values', { skip }, async (t) => {
 t.test('a schema gains a property, and each side reads the old values of the other', { skip }, async (t) => {
   const added = { schema: { type: 'integer' }, values: long.map(integer) }
   const runs = []
-  for (const [at, fields] of shapesOf('value', 15).entries()) {
+  for (const [at, fields] of (await shapesOf('value', 15)).entries()) {
     const required = Object.keys(fields)
     const [first, second] = [objectOf(fields, required), objectOf({ ...fields, added }, required)]
     const [topic, part] = [`evolving-${at}`, 'value'] as const
-    const [values, newValues] = [fc.sample(first.values, 5), fc.sample(second.values, 5)]
+    const [values, newValues] = [
+      await fc.sample(first.values, { numRuns: 5 }),
+      await fc.sample(second.values, { numRuns: 5 }),
+    ]
     const records = await writeAll(jsonSchema(registry, schemaOf(first)), topic, part, values)
     const old: Case = { topic, part, schema: schemaOf(first), values, records: [] }
     runs.push({ old, next: { topic, part, schema: schemaOf(second), values: newValues, records } })

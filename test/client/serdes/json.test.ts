@@ -143,7 +143,7 @@ t.test('any JSON with bigints comes back, at any depth', async (t) => {
   }))
   const serde = json()
   const again = (given: unknown) => serde.deserialize(serde.serialize(given, context) as Buffer, context)
-  fc.assert(fc.property(value, (given) => isDeepStrictEqual(again(given), given)))
+  await fc.assert(fc.property(value, (given) => isDeepStrictEqual(again(given), given)))
   const deep = Array.from({ length: 300 }).reduce((inner) => [inner], 2n ** 60n + 1n)
   t.ok(isDeepStrictEqual(again(deep), deep))
 })

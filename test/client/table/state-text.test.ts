@@ -17,7 +17,7 @@ t.test('any plain data comes back unchanged', async (t) => {
     withSet: true,
     withNullPrototype: true,
   })
-  t.doesNotThrow(() =>
+  await t.resolves(
     fc.assert(
       fc.property(data, (value) => assert.equal(show(fromText(toText(value))), show(value))),
       { numRuns: 300 },

@@ -4,13 +4,13 @@
  */
 import { createRequire } from 'node:module'
 import { KafkaJsInstrumentation } from '@opentelemetry/instrumentation-kafkajs'
-import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node'
+import { InMemorySpanExporter } from '@opentelemetry/sdk-trace'
 import { Client } from '../../../client/client.ts'
+import { registerTracerProvider } from './tracer-provider.ts'
 
 const [bootstrap = '', there = '', back = ''] = process.argv.slice(2)
 const exporter = new InMemorySpanExporter()
-const provider = new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] })
-provider.register()
+const provider = registerTracerProvider(exporter)
 new KafkaJsInstrumentation().enable()
 const { Kafka, logLevel } = createRequire(import.meta.url)('kafkajs') as typeof import('kafkajs')
 

@@ -1,7 +1,7 @@
 // @isolated registers a global tracer
 import * as api from '@opentelemetry/api'
 import { MeterProvider, MetricReader } from '@opentelemetry/sdk-metrics'
-import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node'
+import { InMemorySpanExporter } from '@opentelemetry/sdk-trace'
 import t, { type Test } from 'tap'
 import { type Client, json } from '../../../client/client.ts'
 import { startCluster } from '../../../src/testkit/embedded/embedded.ts'
@@ -9,6 +9,7 @@ import { whole } from '../../support/whole.ts'
 import { readAll } from '../contract/context.ts'
 import { createClient } from '../create-client.ts'
 import { failure } from '../failure.ts'
+import { registerTracerProvider } from './tracer-provider.ts'
 
 class ManualReader extends MetricReader {
   protected override async onForceFlush(): Promise<void> {}
@@ -18,7 +19,7 @@ class ManualReader extends MetricReader {
 /** Registers an SDK until the test ends. */
 function startSdk(t: Test) {
   const [exporter, reader] = [new InMemorySpanExporter(), new ManualReader()]
-  new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).register()
+  registerTracerProvider(exporter)
   api.metrics.setGlobalMeterProvider(new MeterProvider({ readers: [reader] }))
   t.teardown(() => {
     for (const part of [api.trace, api.metrics, api.context, api.propagation]) part.disable()

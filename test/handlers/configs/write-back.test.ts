@@ -78,7 +78,7 @@ for (let level = baseLevel; level <= newestLevel; level++) {
     }
     const inputs = { topicChanges, brokerChanges, groupChanges, writing, grows: fc.boolean(), seed: fc.nat() }
     let run = 0
-    const property = fc.asyncProperty(fc.record(inputs), async (input) => {
+    const property = fc.property(fc.record(inputs), async (input) => {
       const name = `topic-${++run}`
       const [topic, group] = [topicNamed(name), { resourceType: 32, resourceName: name }]
       for (const broker of [allBrokers, thisBroker]) await tools.replace(broker, {})

@@ -42,7 +42,7 @@ t.test('damaged requests get a response or are malformed, and leave the coordina
       cut: fc.option(fc.nat(200)),
     })
     let answered = 0
-    const property = fc.asyncProperty(damage, async ({ version, bytes, cut }) => {
+    const property = fc.property(damage, async ({ version, bytes, cut }) => {
       const frame = Buffer.from(
         frameOf(api, version, forVersion(api, version, request) as never, 1).subarray(4),
       )

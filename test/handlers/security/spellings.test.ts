@@ -71,7 +71,7 @@ t.test('no spelling in any API reads or changes what is denied', async (t) => {
   const before = await deniedState()
   for (const secret of ['hidden_value', 'hidden_metadata', '7654321']) t.match(before, secret)
   const errors = new Set<string>()
-  const property = fc.asyncProperty(targets, fc.nat(), async (given, choice) => {
+  const property = fc.property(targets, fc.nat(), async (given, choice) => {
     for (const { api, title, minVersion, request } of accessCases) {
       const version = minVersion + (choice % (api.max - minVersion + 1))
       const sent = request(given, version)

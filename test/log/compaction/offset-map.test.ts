@@ -37,7 +37,7 @@ t.test(
         )
       },
     )
-    t.doesNotThrow(() => fc.assert(property, { numRuns: 300 }))
+    await t.resolves(fc.assert(property, { numRuns: 300 }))
   },
 )
 

@@ -186,8 +186,7 @@ t.test('a rollback restores the states from before', async (t) => {
       }
     },
   )
-  const result = fc.check(property, { numRuns: 200 })
-  t.equal(result.failed, false, result.failed ? `${fc.defaultReportMessage(result)}` : '200 histories')
+  await t.resolves(fc.assert(property, { numRuns: 200 }))
 })
 
 t.test('the changes of committed batches are not kept', async (t) => {

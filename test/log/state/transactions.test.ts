@@ -182,7 +182,7 @@ function isLarge({ op }: Operation): boolean {
 }
 
 t.test('transactions follow from the log, whatever happens to it', async (t) => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(operation, { minLength: 5, maxLength: 60, size: 'max' }),
     async (operations) => {
       const run = new Run()
@@ -194,11 +194,7 @@ t.test('transactions follow from the log, whatever happens to it', async (t) => 
       await run.check()
     },
   )
-  const result = await fc.check(property, { numRuns: Number(process.env.LOG_MODEL_RUNS ?? 60) })
-  const report = result.failed
-    ? `${(result.errorInstance as Error).stack}\n${fc.defaultReportMessage(result)}`
-    : ''
-  t.equal(result.failed, false, report)
+  await t.resolves(fc.assert(property, { numRuns: Number(process.env.LOG_MODEL_RUNS ?? 60) }))
 })
 
 /** Producer 7 at the end of a log. */

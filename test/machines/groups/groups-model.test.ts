@@ -200,7 +200,7 @@ t.test('whatever clients do', async (t) => {
     harness.advance(8 * 86_400_000)
     assert.equal(harness.state.groups.size, 0, 'and forgotten after a week')
   })
-  fc.assert(property, { numRuns: isLongRun ? 2000 : 100 })
+  await fc.assert(property, { numRuns: isLongRun ? 2000 : 100 })
   t.ok(stable > 200, `the steps reached a stable group ${stable} times`)
 })
 

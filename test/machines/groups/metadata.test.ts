@@ -13,7 +13,7 @@ t.test('subscriptions to the same topics have the same first part', async (t) =>
 t.test('any bytes are passed on unchanged', async (t) => {
   const bytes = fc.array(fc.oneof(fc.constantFrom(0, 0, 1), fc.nat(255)), { maxLength: 24, size: 'max' })
   const isKept = (buffer: Buffer) => metadataBytes(splitMetadata(buffer)).equals(buffer)
-  t.doesNotThrow(() =>
+  await t.resolves(
     fc.assert(
       fc.property(
         bytes.map((all) => Buffer.from(all)),

@@ -210,7 +210,7 @@ t.test('the last commit wins, not the last marker', async () => {
       harness.checkReplica()
     }
   })
-  fc.assert(property, { numRuns: 300 })
+  await fc.assert(property, { numRuns: 300 })
 })
 
 t.test('an image can be written after the 2^31st transaction of a producer', async (t) => {

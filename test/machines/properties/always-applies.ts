@@ -51,13 +51,13 @@ const step = <Command>(commands: fc.Arbitrary<Command>) =>
     { arbitrary: fc.constant('failover' as const), weight: 1 },
   )
 
-export function assertAlwaysApplies<
+export async function assertAlwaysApplies<
   State,
   Command extends { type: string },
   Change extends { type: string },
   Volatile,
   Replies extends Record<string, unknown>,
->(t: Test, subject: Subject<State, Command, Change, Volatile, Replies>): void {
+>(t: Test, subject: Subject<State, Command, Change, Volatile, Replies>): Promise<void> {
   const { machine, replicated } = subject
   const reached = new Set<string>()
   const history = fc.array(step(subject.commands), { maxLength: 60, size: 'max' })
@@ -99,10 +99,10 @@ export function assertAlwaysApplies<
       }
     }
   })
-  fc.assert(property, runs(subject.runs))
+  await fc.assert(property, runs(subject.runs))
   // Whether the histories reach a rare change depends on the seed.
   const missing = () => subject.changeTypes.filter((type) => !reached.has(type))
   for (let extra = 1; extra <= extraSeedsMax && missing().length > 0; extra++)
-    fc.assert(property, { ...runs(subject.runs), seed: testSeed + extra })
+    await fc.assert(property, { ...runs(subject.runs), seed: testSeed + extra })
   t.same(missing(), [], 'the histories reach every type of change')
 }

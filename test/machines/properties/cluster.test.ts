@@ -276,7 +276,7 @@ for (const [title, maxLevel, sent] of [
   t.test(
     `whatever the controller accepts from ${title} applies on every broker and survives an image`,
     async (t) => {
-      assertAlwaysApplies(t, {
+      await assertAlwaysApplies(t, {
         ...subject,
         setup: [registration(1, maxLevel), registration(2, newestLevel)],
         commands: sent,
@@ -307,7 +307,7 @@ for (const [title, maxLevel, sent] of [
 t.test('every value that the controller accepts for a setting can be applied', async (t) => {
   const alter = { remove: [], replace: false, validateOnly: false }
   const names = [...topicConfigNames, ...brokerConfigNames]
-  assertAlwaysApplies(t, {
+  await assertAlwaysApplies(t, {
     ...subject,
     setup: [
       registration(1, newestLevel),
@@ -350,7 +350,7 @@ const aclCommands: fc.Arbitrary<ForwardedCommand> = fc.oneof(
 )
 
 t.test('the ACLs that the controller accepts apply on every broker and survive an image', async (t) => {
-  assertAlwaysApplies(t, {
+  await assertAlwaysApplies(t, {
     ...subject,
     setup: [registration(1, newestLevel)],
     commands: fc.oneof(aclCommands, aclCommands.map(forwarded)),
@@ -371,7 +371,7 @@ t.test(
       ...altering(names),
       groupsMax: numberOf(1, 2),
     })
-    assertAlwaysApplies(t, {
+    await assertAlwaysApplies(t, {
       ...subject,
       setup: [registration(1, newestLevel)],
       commands: fc.oneof(alterations, alterations.map(forwarded)),
@@ -400,7 +400,7 @@ t.test('the states of copies apply on every broker and survive an image', async 
     command('promoteTopics', { topics: listOf(copiedTopic), isEverything: rarely, isUndo: fc.boolean() }),
     command('markWritten', { topic: copiedTopic }),
   )
-  assertAlwaysApplies(t, {
+  await assertAlwaysApplies(t, {
     ...subject,
     setup: [registration(1, newestLevel)],
     commands: fc.oneof(migrations, migrations.map(forwarded)),
@@ -417,5 +417,5 @@ t.test('forwarding changes no command', async (t) => {
       command.type === 'createTopic' && [command.partitions, command.replicationFactor].includes(-1)
     if (arrived.type !== 'idle' && !isAmbiguous) assert.deepEqual(arrived, command)
   })
-  t.doesNotThrow(() => fc.assert(property, runs(2000)))
+  await t.resolves(fc.assert(property, runs(2000)))
 })

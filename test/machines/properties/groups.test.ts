@@ -75,7 +75,7 @@ const commands: fc.Arbitrary<GroupCommand> = fc.oneof(
 )
 
 t.test('whatever the group coordinator accepts applies on a follower and survives an image', async (t) => {
-  assertAlwaysApplies(t, {
+  await assertAlwaysApplies(t, {
     machine: groupsMachine({
       ...groupSettingDefaults,
       groupInitialRebalanceDelayMs: 0,

@@ -70,7 +70,7 @@ t.test(
   'whatever consumer groups and share groups accept applies on a follower and survives an image',
   async (t) => {
     const settings = { ...groupSettingDefaults, groupInitialRebalanceDelayMs: 0, consumerGroupMaxSize: 4 }
-    assertAlwaysApplies(t, {
+    await assertAlwaysApplies(t, {
       machine: groupsMachine(settings, { ...emptyCluster, topics }),
       commands,
       resolve(command, { groups }) {

@@ -90,7 +90,7 @@ const commands: fc.Arbitrary<GroupCommand> = fc.oneof(
 t.test(
   'the delivery state that the coordinator accepts applies on a follower and survives an image',
   async (t) => {
-    assertAlwaysApplies(t, {
+    await assertAlwaysApplies(t, {
       machine: groupsMachine(groupSettingDefaults, {
         ...emptyCluster,
         topics: { byName: () => undefined, byId: (id) => ({ name: 'jobs', id, placements: [] }) },

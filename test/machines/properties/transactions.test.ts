@@ -36,7 +36,7 @@ const commands: fc.Arbitrary<TransactionCommand> = fc.oneof(
 t.test(
   'whatever the transaction coordinator accepts applies on a follower and survives an image',
   async (t) => {
-    assertAlwaysApplies(t, {
+    await assertAlwaysApplies(t, {
       machine: transactionsMachine({ ...transactionSettingDefaults, transactionsMax: 3 }),
       commands,
       resolve(command, { transactions }) {

@@ -131,7 +131,7 @@ t.test('the index decides as a scan of all ACLs does', async (t) => {
       probes.some((name) => scan('Write', name)),
     )
   })
-  t.doesNotThrow(() => fc.assert(property, runs(400)))
+  await t.resolves(fc.assert(property, runs(400)))
 })
 
 t.test('a filter selects from the index what it selects from all ACLs', async (t) => {
@@ -148,5 +148,5 @@ t.test('a filter selects from the index what it selects from all ACLs', async (t
       expected.map(aclKey).sort(),
     )
   })
-  t.doesNotThrow(() => fc.assert(property, runs(500)))
+  await t.resolves(fc.assert(property, runs(500)))
 })

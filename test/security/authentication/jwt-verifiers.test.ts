@@ -1,3 +1,4 @@
+import { generateKeyPairSync, sign } from 'node:crypto'
 import { SignJWT } from 'jose'
 import t from 'tap'
 import { Refused } from '../../../src/base/errors.ts'
@@ -72,6 +73,23 @@ t.test('the claims of a token are checked', async (t) => {
   ]
   for (const [change, expected] of cases)
     t.equal(await verify(first.sign({ ...claims, ...change })), expected, JSON.stringify(change))
+})
+
+t.test('keys that WebCrypto refuses verify tokens too', async (t) => {
+  const ec = (namedCurve: string) => generateKeyPairSync('ec', { namedCurve })
+  for (const [alg, digest, { publicKey, privateKey }, members] of [
+    ['ES256K', 'sha256', ec('secp256k1'), {}],
+    ['EdDSA', null, generateKeyPairSync('ed448'), {}],
+    ['ES256', 'sha256', ec('P-256'), { key_ops: ['sign', 'verify'] }],
+  ] as const) {
+    const jwk = { ...publicKey.export({ format: 'jwk' }), ...members }
+    const { verify } = await start({}, keySetOf({ jwk }))
+    const signed = [{ alg }, claims]
+      .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
+      .join('.')
+    const signature = sign(digest, Buffer.from(signed), { key: privateKey, dsaEncoding: 'ieee-p1363' })
+    t.equal(await verify(`${signed}.${signature.toString('base64url')}`), 'User:eve', alg)
+  }
 })
 
 t.test(

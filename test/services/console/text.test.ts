@@ -35,7 +35,7 @@ const { limitOf, limitValue } = await importConsole<{
 }>('pages/retention/policy.ts')
 
 t.test('JSON is indented as JSON.stringify does it, and keeps its numbers and keys as written', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.jsonValue({ maxDepth: 3, stringUnit: fc.constantFrom(...'a"\\,:{[/\né😀') }),
       (value) => indentedJson(JSON.stringify(value)) === JSON.stringify(value, null, 2),
@@ -82,7 +82,7 @@ t.test('counts are exact, and unknown numbers are a dash', async (t) => {
 })
 
 t.test('a retention limit that is not edited keeps its exact value', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.bigInt(-1n, 2n ** 63n - 1n),
       (ms) => limitValue(limitOf(String(ms), timeUnits, 'd'), timeUnits) === String(ms),

@@ -195,7 +195,9 @@ t.test('every reader restores the records of every writer, byte for byte and in 
       headers: { __value_schema_id: hex(name) },
     })),
   ]
-  const runs = fc.sample(fc.array(record, { minLength: 25, maxLength: 25 }), isLongRun ? 5 : 1)
+  const runs = await fc.sample(fc.array(record, { minLength: 25, maxLength: 25 }), {
+    numRuns: isLongRun ? 5 : 1,
+  })
   for (const [run, records] of runs.entries()) {
     const topic = `run${run}`
     await producer.sendAll([...records, ...fixed].map((one) => ({ ...one, topic })))

@@ -44,7 +44,7 @@ t.test('the compact text has every token, in order, and strings as JSON.stringif
     text.replace(/"(?:\\.|[^"\\])*"|[ \t\r\n]/g, (token) =>
       token.startsWith('"') ? JSON.stringify(JSON.parse(token)) : '',
     )
-  fc.assert(
+  await fc.assert(
     fc.property(json, (text) => JsonSpan.of(text).compact() === expected(text)),
     { numRuns: 2000 },
   )
@@ -55,7 +55,7 @@ t.test('a text is compact exactly if compacting does not change it', async () =>
   const agrees = (text: string) =>
     isCompact(text, JSON.parse(text)) === (JsonSpan.of(text).compact() === text)
   const variantsOf = (text: string) => [text, text.replace(/[ \t\r\n]/g, ''), JsonSpan.of(text).compact()]
-  fc.assert(
+  await fc.assert(
     fc.property(json, (text) => variantsOf(text).every(agrees)),
     { numRuns: 1000 },
   )
@@ -69,7 +69,7 @@ t.test('a span has the items and members that JSON.parse finds', async () => {
   }
   const isSame = (text: string) =>
     JSON.stringify(rebuild(JsonSpan.of(text))) === JSON.stringify(JSON.parse(text))
-  fc.assert(fc.property(json, isSame), { numRuns: 500 })
+  await fc.assert(fc.property(json, isSame), { numRuns: 500 })
 })
 
 t.test('damaged text is accepted exactly when JSON.parse accepts it', async () => {
@@ -88,7 +88,7 @@ t.test('damaged text is accepted exactly when JSON.parse accepts it', async () =
     const text = valid.slice(0, at) + insert + valid.slice(at + removed)
     return accepts(() => JsonSpan.of(text)) === accepts(() => JSON.parse(text))
   }
-  fc.assert(fc.property(json, fc.nat(), fc.nat(2), inserted, agrees), { numRuns: 5000 })
+  await fc.assert(fc.property(json, fc.nat(), fc.nat(2), inserted, agrees), { numRuns: 5000 })
 })
 
 t.test('depth costs no stack, and an error has its position', async (t) => {

@@ -103,7 +103,7 @@ async function checkServable(registry: MemoryRegistry): Promise<void> {
 t.test('whatever the registry accepts applies on every broker and can be served', async (t) => {
   let applied = 0
   const histories = fc.array(commands, { maxLength: 40, size: 'max' })
-  const property = fc.asyncProperty(histories, async (history) => {
+  const property = fc.property(histories, async (history) => {
     const registry = new MemoryRegistry()
     for (const command of history) {
       const before = registry.log.length

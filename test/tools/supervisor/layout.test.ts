@@ -27,7 +27,7 @@ t.test('ports are consecutive unless two ranges would overlap', async (t) => {
 
 t.test('no port is used twice, and growing changes none', async () => {
   const ports = fc.uniqueArray(fc.integer({ min: 9090, max: 9110 }), { minLength: 2, maxLength: 5 })
-  fc.assert(
+  await fc.assert(
     fc.property(ports, fc.integer({ min: 1, max: 63 }), ([http = 0, ...first], count) => {
       const [smaller, larger] = [count, count + 1].map((size) => portsOfSlots(first, size, [http]).flat())
       const isDistinct = new Set([http, ...(larger ?? [])]).size === first.length * (count + 1) + 1

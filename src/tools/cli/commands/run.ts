@@ -1,10 +1,9 @@
 /** `lograft run`: runs a command while an embedded cluster serves it. */
 
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { createRequire } from 'node:module'
 import { constants } from 'node:os'
 import { isatty } from 'node:tty'
+import { spawn } from 'cross-spawn'
 import { messageOf } from '../../../base/errors.ts'
 import { type Cluster, type ClusterOptions, startCluster } from '../../../testkit/embedded/embedded.ts'
 import { runVariables } from '../contexts/cluster-choice.ts'
@@ -85,10 +84,8 @@ async function execute(file: string, args: readonly string[], env: NodeJS.Proces
       // SIGUSR2 is no request to stop, so each one counts.
       process.on(signal, signal === 'SIGUSR2' ? forward : withoutDuplicates(forward))
     }
-    // Use cross-spawn on Windows, where npm and most of its commands are .cmd files, which Node does not run.
-    const require = createRequire(import.meta.url)
-    const start = isWindows ? (require('cross-spawn') as typeof spawn) : spawn
-    const child = start(file, args, { env, stdio: 'inherit' })
+    // On Windows npm and most of its commands are .cmd files, which Node's own `spawn` does not run.
+    const child = spawn(file, args, { env, stdio: 'inherit' })
     const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals]
     return code ?? shellExitCodes.signalBase + constants.signals[signal]
   } catch (error) {

@@ -29,7 +29,7 @@ t.test(
         deepStrictEqual(next.delayed, delayed.slice(0, listedJobsMax))
       },
     )
-    t.doesNotThrow(() => fc.assert(property))
+    await t.resolves(fc.assert(property))
   },
 )
 

@@ -37,13 +37,13 @@ const caller: fc.Arbitrary<Caller> = fc.record({
   everyMs: oneOf(3, 8, 25),
 })
 
-export function callersProgramOf(seed: number): CallersProgram {
+export async function callersProgramOf(seed: number): Promise<CallersProgram> {
   const program = fc.record({
     roundTripMs: oneOf(10, 30, 100),
     connects: oneOf((['never', 'connect', 'connect and disconnect'] as const)[seed % 3] ?? 'never'),
     callers: fc.array(caller, { minLength: 2, maxLength: 4 }),
   })
-  return fc.sample(program, { seed, numRuns: 1, unbiased: true })[0] as CallersProgram
+  return (await fc.sample(program, { seed, numRuns: 1, plugins: [fc.unbiased()] }))[0] as CallersProgram
 }
 
 export async function executeCallers(

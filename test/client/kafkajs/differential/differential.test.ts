@@ -20,7 +20,7 @@ const seeds = isLongRun ? seedsUpTo(400) : quickSeeds
 t.test('whatever kafkajs processes, the adapter processes', { timeout: 900_000 }, async (t) => {
   let productive = 0
   for (const seed of seeds) {
-    const program = programOf(seed)
+    const program = await programOf(seed)
     const expected = await execute(original, program, seed)
     const processed = await execute(adapter, program, seed)
     const missing = [...expected].filter((message) => !processed.has(message) && !seeksPast(program, message))
@@ -35,7 +35,7 @@ t.test('whatever kafkajs stores, the adapter stores', { timeout: 900_000 }, asyn
   const isAborted = (description: string): boolean => description.includes('abort')
   let productive = 0
   for (const seed of seeds) {
-    const program = producerProgramOf(seed)
+    const program = await producerProgramOf(seed)
     // In kafkajs, a send that is not awaited can end up in the next transaction.
     const expected = (await executeProducer(original, program, seed)).stored.filter((one) => !isAborted(one))
     const { stored, errors } = await executeProducer(adapter, program, seed)
@@ -56,7 +56,7 @@ t.test(
   { timeout: 900_000 },
   async (t) => {
     for (const seed of seedsUpTo(isLongRun ? 200 : 3)) {
-      const program = callersProgramOf(seed)
+      const program = await callersProgramOf(seed)
       const expected = await executeCallers(original, program, seed)
       const { stored, errors, slowestMs } = await executeCallers(adapter, program, seed)
       const found = {

@@ -87,6 +87,6 @@ const program: fc.Arbitrary<ProducerProgram> = fc.record({
   ),
 })
 
-export function producerProgramOf(seed: number): ProducerProgram {
-  return fc.sample(program, { seed, numRuns: 1, unbiased: true })[0] as ProducerProgram
+export async function producerProgramOf(seed: number): Promise<ProducerProgram> {
+  return (await fc.sample(program, { seed, numRuns: 1, plugins: [fc.unbiased()] }))[0] as ProducerProgram
 }

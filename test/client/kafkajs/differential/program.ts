@@ -102,9 +102,9 @@ const programWithForwardSeek: fc.Arbitrary<Program> = fc
     return { ...base, steps: [...base.steps.slice(0, at), seek, ...base.steps.slice(at)] }
   })
 
-export function programOf(seed: number): Program {
+export async function programOf(seed: number): Promise<Program> {
   const arbitrary = seed % 5 === 0 ? programWithForwardSeek : program
-  return fc.sample(arbitrary, { seed, numRuns: 1, unbiased: true })[0] as Program
+  return (await fc.sample(arbitrary, { seed, numRuns: 1, plugins: [fc.unbiased()] }))[0] as Program
 }
 
 /** Whether the program seeks past a message, whose description begins with PARTITION@OFFSET. */

@@ -51,11 +51,11 @@ const anyShape = shapes(fc.integer({ min: -1, max: 15 }))
 const homogeneous = shapes(fc.constantFrom(-1, -1, 0))
 
 /** Runs the assignor on a sequence of groups, each with the targets of the one before. */
-function forHistories(
+async function forHistories(
   assignor: Assignor,
   shape: fc.Arbitrary<Shape>,
   check: (cohorts: Cohort[], targets: Targets) => void,
-): void {
+): Promise<void> {
   const property = fc.property(fc.array(shape, { minLength: 1, maxLength: 4 }), (history) => {
     let targets: Targets = new Map()
     for (const next of history) {
@@ -70,7 +70,7 @@ function forHistories(
       assert.deepEqual(runSteps(assignor(cohortsOf(next, targets))), targets, 'a second run changes nothing')
     }
   })
-  fc.assert(property, { numRuns: Number(process.env.LOGRAFT_MODEL_SEEDS ?? 100) })
+  await fc.assert(property, { numRuns: Number(process.env.LOGRAFT_MODEL_SEEDS ?? 100) })
 }
 
 function assertOneOwner(cohorts: readonly Cohort[], targets: Targets): void {
@@ -81,7 +81,7 @@ function assertOneOwner(cohorts: readonly Cohort[], targets: Targets): void {
 }
 
 t.test('uniform: each partition has one owner, and no subscriber with two partitions fewer', async (t) => {
-  forHistories(uniformAssignor, anyShape, (cohorts, targets) => {
+  await forHistories(uniformAssignor, anyShape, (cohorts, targets) => {
     assertOneOwner(cohorts, targets)
     for (const cohort of cohorts) {
       const subscribed = partitionsOf(cohort)
@@ -97,7 +97,7 @@ t.test('uniform: each partition has one owner, and no subscriber with two partit
 t.test(
   'uniform: with equal subscriptions, members keep as many partitions as the balance allows',
   async (t) => {
-    forHistories(uniformAssignor, homogeneous, ([cohort], targets) => {
+    await forHistories(uniformAssignor, homogeneous, ([cohort], targets) => {
       if (cohort === undefined) return
       const all = partitionsOf(cohort)
       const { members } = cohort
@@ -121,7 +121,7 @@ t.test(
 t.test(
   'range: each partition has one owner, and each topic is split into equal contiguous ranges',
   async (t) => {
-    forHistories(rangeAssignor, anyShape, (cohorts, targets) => {
+    await forHistories(rangeAssignor, anyShape, (cohorts, targets) => {
       assertOneOwner(cohorts, targets)
       for (const topic of new Set(cohorts.flatMap(({ topics }) => topics))) {
         const subscribers = cohorts
@@ -169,7 +169,7 @@ const sharingOf = (partitions: readonly string[], targets: Targets) =>
   partitions.map((one) => [...targets.values()].filter((target) => listOf(target).includes(one)).length)
 
 t.test("share: Kafka's members get as few partitions as on Kafka, and each partition a member", async (t) => {
-  forHistories(shareAssignor, homogeneous, ([cohort], targets) => {
+  await forHistories(shareAssignor, homogeneous, ([cohort], targets) => {
     if (cohort === undefined) return
     const all = partitionsOf(cohort)
     const loads = cohort.members.map(({ id }) => listOf(targets.get(id)).length)
@@ -177,7 +177,7 @@ t.test("share: Kafka's members get as few partitions as on Kafka, and each parti
     assert.ok(Math.min(...loads) >= 1 && spread(loads) <= 1)
     assert.ok(Math.min(...sharing) >= 1 && Math.max(...sharing) <= Math.ceil(loads.length / all.length))
   })
-  forHistories(shareAssignor, anyShape, (cohorts, targets) => {
+  await forHistories(shareAssignor, anyShape, (cohorts, targets) => {
     assert.ok(Math.min(...sharingOf(cohorts.flatMap(partitionsOf), targets)) >= 1)
   })
   const targets = runSteps(shareAssignor(cohortsOf({ counts: [3, 1, 1], masks: [1, 3, 5] })))
@@ -195,7 +195,7 @@ t.test(
 
 t.test('share: a member that asks has all partitions, and the others no more than their part', async (t) => {
   const asks = (member: number) => member % 3 === 1
-  forHistories(withAsking(asks), fc.oneof(anyShape, homogeneous), (cohorts, targets) => {
+  await forHistories(withAsking(asks), fc.oneof(anyShape, homogeneous), (cohorts, targets) => {
     assert.ok(Math.min(...sharingOf(cohorts.flatMap(partitionsOf), targets)) >= 1)
     for (const cohort of cohorts) {
       const [all, { length: members }] = [partitionsOf(cohort), cohort.members]

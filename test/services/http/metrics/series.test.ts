@@ -58,7 +58,7 @@ t.test('a label holds no control character, and tells every name from every othe
     '\u2028',
     'é',
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: pieces }), (name) => {
       const value = JSON.parse(`"${labelOf(name)}"`) as string
       const restored = value.replace(/\\u([0-9a-f]{4})/g, (_, code: string) =>

@@ -15,7 +15,7 @@ t.test('a cursor keeps its offsets, and no truncated one is accepted', async (t)
       return `${parseCursor(text).offsets}` === `${offsets}`
     }
   })
-  t.doesNotThrow(() => fc.assert(holds))
+  await t.resolves(fc.assert(holds))
 })
 
 t.test('the cursor of 2,000 evenly filled partitions fits the 8 KiB that proxies allow', async (t) => {

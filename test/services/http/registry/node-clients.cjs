@@ -1,6 +1,6 @@
 // Round trips with references in each format through a published client; prints what it has read.
-// Arguments: the registry's address, `kafkajs` or `confluent`, and the node_modules directory that has it.
-const [url, name, modules] = process.argv.slice(2)
+// Arguments: the registry's address, the client's package, and the node_modules directory that has it.
+const [url, packageName, modules] = process.argv.slice(2)
 const load = require('node:module').createRequire(`${modules}/`)
 
 const address = { city: 'Oslo' }
@@ -28,7 +28,7 @@ const schemas = {
 
 /** Each step has a client of its own, so that no schema comes from a cache. */
 async function kafkajs(type, { part, whole, name }) {
-  const { SchemaRegistry } = load('@kafkajs/confluent-schema-registry')
+  const { SchemaRegistry } = load(packageName)
   const client = () => new SchemaRegistry({ host: url })
   await client().register({ type, schema: part }, { subject: `address-${type}` })
   const schema = { type, schema: whole, references: references(type, name) }
@@ -83,9 +83,10 @@ function compiledOrder() {
 }
 
 async function main() {
+  const roundTrip = packageName === '@confluentinc/schemaregistry' ? confluent : kafkajs
   const read = {}
   for (const [format, texts] of Object.entries(schemas))
-    read[format] = (await { kafkajs, confluent }[name](format, texts)).address.city
+    read[format] = (await roundTrip(format, texts)).address.city
   console.log(JSON.stringify(read))
 }
 

@@ -17,9 +17,9 @@ const installed = join(toolsDirectory, 'registry/node_modules')
 const skip = !existsSync(installed) && notInstalled("the registry's clients for Node")
 
 for (const [title, client, modules] of [
-  ['@kafkajs/confluent-schema-registry 3', 'kafkajs', 'node_modules'],
-  ['@kafkajs/confluent-schema-registry 4', 'kafkajs', installed],
-  ['@confluentinc/schemaregistry', 'confluent', installed],
+  ['@kafkajs/confluent-schema-registry 3', 'confluent-schema-registry-3', 'node_modules'],
+  ['@kafkajs/confluent-schema-registry 4', '@kafkajs/confluent-schema-registry', 'node_modules'],
+  ['@confluentinc/schemaregistry', '@confluentinc/schemaregistry', installed],
 ] as const) {
   t.test(`${title} writes and reads with references in each format`, { skip }, async (t) => {
     const { url } = await startHttp(t)
