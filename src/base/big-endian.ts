@@ -4,8 +4,7 @@
  *
  * Byte arithmetic is as fast as a DataView, and creating a DataView for each message costs 80 ns. Buffer's
  * own methods check value and position again, and V8 looks them up at each call, because its concurrent
- * compiler cannot resolve named properties of a typed array (Node 20). Six fields of a batch header take 48
- * ns this way, and took 260 with Buffer's methods.
+ * compiler cannot resolve named properties of a typed array.
  */
 
 const two32 = 0x1_0000_0000

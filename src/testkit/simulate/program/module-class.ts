@@ -81,7 +81,7 @@ export function createModuleClass(RealModule: new () => object, options: ModuleC
       loader().createRequire(String(from).startsWith('file:') ? fileURLToPath(String(from)) : String(from)),
     syncBuiltinESMExports,
     register,
-    ...('registerHooks' in RealModule && { registerHooks }),
+    registerHooks,
     _extensions: extensions,
     _cache: loader().cache,
   }

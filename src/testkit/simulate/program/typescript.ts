@@ -64,9 +64,7 @@ export function transpile(source: string, file: string, format: ModuleFormat): T
     const esbuild = loadTool<EsbuildApi>(file, route)
     if (esbuild !== null) return withEsbuild(esbuild, source, file, format, options)
   }
-  const { stripTypeScriptTypes } = nodeModule() as { stripTypeScriptTypes?: (source: string) => string }
-  if (stripTypeScriptTypes !== undefined) return { code: stripTypeScriptTypes(source) }
-  throw new Error(`${file} cannot be compiled. Install esbuild, tsx, or typescript in version 5 or 6.`)
+  return { code: nodeModule().stripTypeScriptTypes(source) }
 }
 
 /** The target is always ES2022, so that the report of a hang finds each `await`. Class fields keep their meaning. */
