@@ -40,6 +40,6 @@ t.test('the bundle has copies of only the libraries of the console and of simula
   const licenses = readFileSync(join(installation.path, 'build/bundle/LICENSES.txt'), 'utf8')
   t.strictSame(licenses.match(/^\S+(?= \d\S* \(.*\)$)/gm), [
     ...['@fontsource-variable/inter', 'diff', 'jsonc-parser', 'preact', 'uplot'],
-    ...['acorn', 'cjs-module-lexer'],
+    ...['@exodus/bytes', 'acorn', 'cjs-module-lexer'],
   ])
 })
