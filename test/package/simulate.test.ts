@@ -22,11 +22,12 @@ function run(file: string, files: Files, kafkajs: 'drop-in' | 'original' = 'drop
   const installDropIn = [
     `npm install --silent --no-audit "kafkajs@file:$(npm pack --silent '${join(root, 'build/kafkajs')}')"`,
     `cp -R '${tools}/@nestjs' node_modules`,
+    `for name in $(ls '${tools}'); do [ -e node_modules/$name ] || ln -s '${tools}'/$name node_modules; done`,
   ]
   const command = [
     ...(kafkajs === 'drop-in' ? installDropIn : []),
     'tsc',
-    `KAFKAJS_LOG_LEVEL=nothing NODE_PATH='${tools}' node ${file}`,
+    `KAFKAJS_LOG_LEVEL=nothing node ${file}`,
   ]
   return installation.run(command.join('\n'), { ...application, ...tests, ...files })
 }
