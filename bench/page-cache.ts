@@ -40,7 +40,7 @@ export function refillPageCache(): void {
   const file = openSync(join(mkdtempSync(join(tmpdir(), 'fill-')), 'zeros'), 'w+')
   ftruncateSync(file, bytes)
   const buffer = Buffer.alloc(1 << 20)
-  for (let at = 0; at < bytes; ) at += readSync(file, buffer, 0, buffer.length, at)
+  for (let at = 0; at < bytes;) at += readSync(file, buffer, 0, buffer.length, at)
   closeSync(file)
 }
 

@@ -46,7 +46,7 @@ export async function natsCounters(servers: string, name: string): Promise<Count
   const absent = { count: 0, revision: 0 }
   const latest = new Map<string, Promise<typeof absent>>()
   async function compareAndSet(key: string, previous: Promise<typeof absent> | undefined) {
-    for (let known = (await previous) ?? absent; ; ) {
+    for (let known = (await previous) ?? absent; ;) {
       const count = known.count + 1
       try {
         return { count, revision: await bucket.put(key, `${count}`, { previousSeq: known.revision }) }

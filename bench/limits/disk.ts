@@ -60,7 +60,7 @@ async function writeUntil(
 ): Promise<number> {
   let bytes = 0
   let appending: Promise<unknown> = Promise.resolve()
-  for (let appended = 0; performance.now() < endMs; ) {
+  for (let appended = 0; performance.now() < endMs;) {
     await wal.write(chunk, 0, roundBytes, bytes % (walBytes - roundBytes))
     bytes += roundBytes
     if (bytes - appended < chunkBytes) continue

@@ -128,7 +128,7 @@ export class RackedCluster extends Machines<VirtualClock> {
       )
     }
     // Watch one partition at a time, because a pass over all of them is slow. The last pass finds none.
-    for (let hasWaited = true; hasWaited; ) {
+    for (let hasWaited = true; hasWaited;) {
       hasWaited = false
       for (const partition of this.partitions) {
         if (serves(partition)) continue

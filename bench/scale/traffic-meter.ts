@@ -55,7 +55,7 @@ export function frameCounter(): (piece: Buffer) => number {
   let sizeField = Buffer.alloc(0)
   return (piece) => {
     let frames = 0
-    for (let at = 0; at < piece.length; ) {
+    for (let at = 0; at < piece.length;) {
       if (restBytes > 0) {
         const skipped = Math.min(restBytes, piece.length - at)
         restBytes -= skipped

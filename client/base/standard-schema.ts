@@ -11,8 +11,7 @@ export interface StandardSchema<T = unknown> {
 }
 
 type Validation<T> =
-  | { readonly value: T; readonly issues?: undefined }
-  | { readonly issues: readonly Issue[] }
+  { readonly value: T; readonly issues?: undefined } | { readonly issues: readonly Issue[] }
 
 interface Issue {
   readonly message: string

@@ -25,12 +25,7 @@ import { SilenceWatch } from './silence-watch.ts'
  * client. The updates of tables have one, because a Produce may wait for them.
  */
 export type ConnectionPurpose =
-  | 'main'
-  | `fetch-${number}`
-  | `group-${number}`
-  | 'metadata'
-  | 'snapshots'
-  | 'updates'
+  'main' | `fetch-${number}` | `group-${number}` | 'metadata' | 'snapshots' | 'updates'
 
 /** A connection that takes longer is reported, and the next address is tried meanwhile if any broker will do. */
 export const connectMs = 1_500

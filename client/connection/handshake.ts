@@ -116,7 +116,7 @@ async function negotiateVersions(
   firstVersion: number,
 ): Promise<void> {
   const request = { clientSoftwareName: 'lograft', clientSoftwareVersion: settings.softwareVersion }
-  for (let version = firstVersion; ; ) {
+  for (let version = firstVersion; ;) {
     const response = await connection.send(LenientApiVersions, request, version, settings.connectTimeoutMs)
     if (response.errorCode === 0) {
       connection.versions = toVersionRanges(response.apiKeys)

@@ -37,7 +37,7 @@ export async function commitWithClaim(
   claim: CommitClaim,
   commit: (membership: Readonly<GroupMembership>) => Promise<void>,
 ): Promise<void> {
-  for (let { membership } = claim; ; ) {
+  for (let { membership } = claim; ;) {
     try {
       return await commit(membership)
     } catch (error) {

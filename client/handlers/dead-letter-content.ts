@@ -38,8 +38,7 @@ export type Original<Stored = OriginalRecord> =
   | ({ readonly state: 'missing' } & Obstacle)
 
 export type Replayable =
-  | { readonly state: 'ready'; readonly content: Content }
-  | ({ readonly state: 'refused' } & Obstacle)
+  { readonly state: 'ready'; readonly content: Content } | ({ readonly state: 'refused' } & Obstacle)
 
 const isEmpty = ({ key, value, headers }: Content): boolean =>
   key === null && value === null && headers.every((header) => header.key === deliverAtHeader)

@@ -787,12 +787,7 @@ export interface OngoingPartitionReassignment {
 
 export type GroupOverview = { groupId: string; protocolType: string }
 export type ConsumerGroupState =
-  | 'Empty'
-  | 'PreparingRebalance'
-  | 'CompletingRebalance'
-  | 'Stable'
-  | 'Dead'
-  | 'Unknown'
+  'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable' | 'Dead' | 'Unknown'
 export type MemberDescription = {
   memberId: string
   clientId: string

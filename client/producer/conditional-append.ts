@@ -211,7 +211,7 @@ export class ConditionalAppend {
     const { keyHashes = [], producerKeyHashes = [] } = this.#terms ?? {}
     const hasKeys = keyHashes.length + producerKeyHashes.length > 0
     const end = Math.max(this.#expectedOffset + 1, hasKeys ? endOffset : 0)
-    for (let offset = this.#expectedOffset; offset < end; ) {
+    for (let offset = this.#expectedOffset; offset < end;) {
       const bytes = await this.#fetch(cluster, topicId, offset, end - offset > 1 ? scanBytes : 1)
       for (const at of batchPositions(bytes)) {
         const base = batch.baseOffset(bytes, at)

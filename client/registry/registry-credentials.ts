@@ -7,8 +7,7 @@ import { TokenCache, type TokenProvider, TokenUnavailable } from '../security/to
 
 /** Basic or Bearer authentication. */
 export type RegistryAuth =
-  | { readonly username: string; readonly password: string }
-  | { readonly token: string | TokenProvider }
+  { readonly username: string; readonly password: string } | { readonly token: string | TokenProvider }
 
 export interface Authorization {
   readonly headers: { readonly authorization?: string }

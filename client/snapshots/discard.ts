@@ -73,7 +73,7 @@ async function findGap(
   from: number,
   end: number,
 ): Promise<number | null> {
-  for (let offset = from; offset < end; ) {
+  for (let offset = from; offset < end;) {
     const fetched = await fetchBatch(cluster, partition, offset, scanBytes)
     if (fetched === null) return offset < (await logStartOf(cluster, partition)) ? null : offset
     const { bytes } = fetched

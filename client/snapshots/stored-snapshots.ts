@@ -72,7 +72,7 @@ async function search(cluster: Cluster, source: Source): Promise<StoredSnapshot[
   const found: StoredSnapshot[] = []
   // The search ends with the first snapshot that was saved after it began, because more may follow without end.
   let end = Infinity
-  for (let timestamp = 0; (found.at(-1)?.at ?? 0) < end; ) {
+  for (let timestamp = 0; (found.at(-1)?.at ?? 0) < end;) {
     const [place] = await listOffsets(cluster, [{ ...storage, at: { timestamp } }])
     if (place === undefined || place.timestamp < 0) break
     const at = place.offset
@@ -175,7 +175,7 @@ async function* recordsOf(
   const { topic, partition, snapshotsTopicId: topicId, firstChunk, at, sizeBytes } = snapshot
   if (sizeBytes > chunkBytesMax) return yield* recordsFrom(cluster, snapshot, firstChunk, prefetchBytesMax)
   const storage = { topic: snapshotsTopicOf(topic), partition, topicId }
-  for (let next = firstChunk; next < at; ) {
+  for (let next = firstChunk; next < at;) {
     const fetched = await fetchBatch(cluster, storage, next, sizeBytes + 4096)
     if (fetched === null) throw new NoOffset(`offset ${next} of ${partitionName(storage)} was trimmed`)
     for (const position of committedBatches(storage, fetched))

@@ -30,8 +30,7 @@ import type { TransactionProtocol } from './transaction-protocol.ts'
 
 /** A consumer, or offsets of a group. */
 export type OffsetSource =
-  | Consumer
-  | { readonly groupId: string; readonly offsets: readonly OffsetToCommit[] }
+  Consumer | { readonly groupId: string; readonly offsets: readonly OffsetToCommit[] }
 
 export class Transaction {
   readonly #protocol: TransactionProtocol

@@ -172,7 +172,7 @@ export class TypedConsumer<T extends TopicTypes, N extends TopicName<T>>
       return value instanceof Promise ? firstKept(value) : { value, done: false }
     }
     const firstKept = async (first: Promise<O | null>): Promise<IteratorResult<O>> => {
-      for (let decoding: O | Promise<O | null> = first; ; ) {
+      for (let decoding: O | Promise<O | null> = first; ;) {
         try {
           const value = await decoding
           if (value !== null) return { value, done: false }

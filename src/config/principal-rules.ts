@@ -20,7 +20,7 @@ export class PrincipalRules {
   constructor(properties: TlsProperties) {
     const setting = properties.nameOf('ssl.principal.mapping.rules')
     const text = properties.get('ssl.principal.mapping.rules') || 'DEFAULT'
-    for (nextRule.lastIndex = 0; nextRule.lastIndex < text.length; ) {
+    for (nextRule.lastIndex = 0; nextRule.lastIndex < text.length;) {
       const rest = text.slice(nextRule.lastIndex).trim()
       const match = nextRule.exec(text)
       if (match === null)

@@ -241,7 +241,7 @@ class NodeFile implements File {
   write(buffers: readonly Buffer[], position: number): void {
     try {
       this.#checkOpen()
-      for (const left = new Unwritten(buffers, position); !left.isEmpty; ) {
+      for (const left = new Unwritten(buffers, position); !left.isEmpty;) {
         const written = this.#writeSome(left.rest, left.at)
         if (written === 0) throw nothingWritten()
         left.wrote(written)

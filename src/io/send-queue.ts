@@ -100,7 +100,7 @@ export class SendQueue {
     this.queuedBytes -= bytes
     this.#writtenBytes += bytes
     const part: Buffer[] = []
-    for (let left = bytes; left > 0; ) {
+    for (let left = bytes; left > 0;) {
       const next = this.#buffers.shift() as Buffer
       if (next.length > left) this.#buffers.unshift(next.subarray(left))
       part.push(next.length > left ? next.subarray(0, left) : next)

@@ -49,7 +49,7 @@ export class MessageEncoder {
     const writer = beginFrame(frameKinds.messages)
     writer.uint32(batchHeaderChecksum(payload))
     const replicas = this.#numberReplicas(writer, messages)
-    for (let from = 0; from < messages.length; ) from = this.#writeSection(writer, messages, replicas, from)
+    for (let from = 0; from < messages.length;) from = this.#writeSection(writer, messages, replicas, from)
     return { frame: endFrame(writer, payload), next }
   }
 
@@ -176,7 +176,7 @@ export class MessageDecoder {
 export function batchHeaderChecksum(batches: readonly Buffer[]): number {
   let checksum = 0
   for (const buffer of batches) {
-    for (let at = 0; at < buffer.length; ) {
+    for (let at = 0; at < buffer.length;) {
       if (buffer.length - at < batchHeaderSize) return ~checksum >>> 0
       checksum = crc32cByTables(buffer, checksum, at, at + checksummedFrom)
       const size = batchSize(buffer, at)

@@ -108,7 +108,7 @@ class Spread<Item extends OfTopic> {
     yield* this.#moveDirectly(scope)
     // Later searches skip what a failed one has reached: no other move can open a way out of that set.
     const exhausted = new Set<Key>()
-    for (let left = this.#fullestFirst(scope); left[0] !== undefined; ) {
+    for (let left = this.#fullestFirst(scope); left[0] !== undefined;) {
       const chain = yield* this.#findChain(scope, left[0], exhausted)
       if (!this.#follow(chain)) exhausted.add(left[0])
       left = this.#fullestFirst(scope).filter((broker) => !exhausted.has(broker))

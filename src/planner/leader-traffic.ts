@@ -39,7 +39,7 @@ export function* evenOutTraffic(layout: PlannedLayout): Steps<void> {
     preferLeader(draft, to)
     return true
   }
-  for (let hasChanged = true; hasChanged; ) {
+  for (let hasChanged = true; hasChanged;) {
     hasChanged = false
     for (const drafts of byMagnitude) {
       for (const draft of drafts) {

@@ -65,7 +65,7 @@ export class ReplayMarks {
   /** Counts the marked offsets from `from` to before `to`. */
   countIn(from: number, to: number): number {
     let at = 0
-    for (let high = this.ranges.length; at < high; ) {
+    for (let high = this.ranges.length; at < high;) {
       const middle = (at + high) >> 1
       if ((this.ranges[middle]?.to ?? 0) <= from) at = middle + 1
       else high = middle

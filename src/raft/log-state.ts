@@ -148,7 +148,7 @@ export class LogState {
   epochRanges(from: number, until: number): EpochRange[] {
     assert(from >= this.#start && until <= this.#end, 'the range lies inside the log')
     let ranges: EpochRange[] = noItems
-    for (let at = from; at < until; ) {
+    for (let at = from; at < until;) {
       const end = Math.min(until, this.#endOfEpochAt(at))
       ranges = withItem(ranges, { epoch: this.epochBefore(at + 1), until: end })
       at = end

@@ -58,7 +58,7 @@ export function openDelayedBatch(run: Buffer, at: number, expandedBytesMax: numb
   const count = batch.recordCount(run, at)
   // A trusted producer may have sent wrong deltas. Until compaction removes a record, each has the next offset.
   const isDense = count === lastDelta + 1
-  for (let previous = -1; reader.next(); ) {
+  for (let previous = -1; reader.next();) {
     const delta = isDense ? times.length : reader.offsetDelta
     if (delta <= previous || delta > lastDelta)
       throw new MalformedRecords(`offset delta ${delta} is out of place`)

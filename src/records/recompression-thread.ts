@@ -11,8 +11,7 @@ export interface RecompressionTask {
 }
 
 export type RecompressionOutcome =
-  | { readonly records: Uint8Array }
-  | { readonly refused: ErrorName; readonly detail: string }
+  { readonly records: Uint8Array } | { readonly refused: ErrorName; readonly detail: string }
 
 serveThread<RecompressionTask, RecompressionOutcome>(
   ({ records, compression, expandedBytesMax }, respond) => {

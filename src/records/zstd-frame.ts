@@ -58,7 +58,7 @@ function walkFrame(bytes: Buffer, from: number): ZstdFrame {
   if (at > bytes.length) throw truncated()
   const declared = readContentSize(bytes, contentAt, contentBytes)
   let bound = 0
-  for (let last = false; !last; ) {
+  for (let last = false; !last;) {
     if (at + 3 > bytes.length) throw truncated()
     const header = bytes.readUIntLE(at, 3)
     const type = (header >> 1) & 3

@@ -29,7 +29,7 @@ export function huffmanLiterals(frame: Buffer): HuffmanLiterals[] {
   const sections: HuffmanLiterals[] = []
   const singleSegment = (frame[4]! & 0x20) !== 0
   let at = (singleSegment ? 5 : 6) + contentSizeBytes(frame[4]! >> 6, singleSegment)
-  for (let last = false; !last; ) {
+  for (let last = false; !last;) {
     const header = frame.readUIntLE(at, blockHeaderBytes)
     const type = (header >> 1) & 3
     const size = header >> 3

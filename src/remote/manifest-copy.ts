@@ -217,7 +217,7 @@ export async function* listCopies(
   prefix: string,
   afterKey?: string,
 ): AsyncGenerator<StoredCopy> {
-  for (let after = afterKey; ; ) {
+  for (let after = afterKey; ;) {
     const { objects, isTruncated } = await store.list(prefix, after)
     for (const object of objects) {
       const copy = parseCopy(object)
@@ -238,7 +238,7 @@ export async function newestCopies(store: Pick<ObjectStore, 'list'>, prefix: str
 /** The ids of the clusters that use a store. It takes one request for each, however many objects they have. */
 export async function clusterIdsIn(store: Pick<ObjectStore, 'list'>): Promise<string[]> {
   const ids: string[] = []
-  for (let after: string | undefined; ; ) {
+  for (let after: string | undefined; ;) {
     const key = (await store.list('', after)).objects[0]?.key
     if (key === undefined) return ids
     const slash = key.indexOf('/')

@@ -102,7 +102,7 @@ export class RecordsObjectBuilder {
    */
   add(batches: Buffer): void {
     this.#content.push(batches)
-    for (let at = 0; at < batches.length; ) {
+    for (let at = 0; at < batches.length;) {
       const from = at
       const block = this.#openBlock(batches, at)
       while (at < batches.length && block.bytes < blockBytes) at += this.#addBatch(block, batches, at)
@@ -290,7 +290,7 @@ function expectSummary(range: RemoteRange, parts: readonly RangeSummary[]): void
 /** Binary search. `holds` is false up to some item and true from there on. Returns the length if it never holds. */
 export function firstIndexWhere<Item>(items: readonly Item[], holds: (item: Item) => boolean): number {
   let low = 0
-  for (let high = items.length; low < high; ) {
+  for (let high = items.length; low < high;) {
     const middle = (low + high) >>> 1
     if (holds(items[middle] as Item)) high = middle
     else low = middle + 1

@@ -63,7 +63,7 @@ export class RemotePartition implements RemoteLog {
   async abortedTransactions(from: number, to: number): Promise<readonly AbortedTransaction[]> {
     // A transaction that spans objects is listed in each of them.
     const byFirstOffset = new Map<number, AbortedTransaction>()
-    for (let offset = from; offset < to; ) {
+    for (let offset = from; offset < to;) {
       const object = await until(() => this.#refusing(() => this.#objectOf(offset)))
       for (const aborted of this.#abortedIn(object, from, to)) byFirstOffset.set(aborted.firstOffset, aborted)
       offset = object.range.endOffset
@@ -125,7 +125,7 @@ export class RemotePartition implements RemoteLog {
       ...limits,
       maxBytes: Math.min(limits.maxBytes, downloadBytesMax),
     })
-    for (let next: Buffer | null = bytes, at = first.number; next !== null && selection.add(next); )
+    for (let next: Buffer | null = bytes, at = first.number; next !== null && selection.add(next);)
       next = cache.intactBlock(object, ++at)
     const { runs, nextOffset } = selection
     if (runs.length === 0) return noBatches(offset)

@@ -62,8 +62,7 @@ export interface LeadershipOffer {
 
 /** Why the leader's replica is unfit, whatever the condition of its broker. */
 export type ReplicaDefect =
-  | { readonly reason: 'quarantined' }
-  | { readonly reason: 'damaged'; readonly intact: readonly number[] }
+  { readonly reason: 'quarantined' } | { readonly reason: 'damaged'; readonly intact: readonly number[] }
 
 export interface Transfer {
   readonly to: number

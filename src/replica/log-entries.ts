@@ -173,7 +173,7 @@ export function areBatchesInPlace({ batches, controlEntries }: LogEntries, fromE
 /** Whether the batches arrived undamaged. A follower serves what it appends, so it checks them first. */
 export function areBatchesIntact(entries: LogEntries): boolean {
   for (const run of entries.batches) {
-    for (let at = 0; at < run.length; ) {
+    for (let at = 0; at < run.length;) {
       const check = checkBatch(run, at, run.length)
       if (!check.ok) return false
       at += check.size

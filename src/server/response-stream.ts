@@ -180,7 +180,7 @@ export class ResponseStream implements StalledResponses {
   async #sendPiece(isCached: boolean): Promise<void> {
     try {
       // Small parts share a write. Each read may have the full size, so that no part is split just to fill a piece.
-      for (let bytes = 0; bytes < Math.min(pieceBytes, this.windowBytes) / 2; ) {
+      for (let bytes = 0; bytes < Math.min(pieceBytes, this.windowBytes) / 2;) {
         const [section] = this.#sections
         if (section?.deferred?.isCached !== isCached) break
         bytes += await this.#read(section, section.deferred)

@@ -20,7 +20,7 @@ import { freePorts } from '../support/ports.ts'
 import { whole } from '../support/whole.ts'
 
 async function askUntil<R>(ask: () => Promise<R>, isDone: (response: R) => boolean): Promise<R> {
-  for (const deadlineMs = Date.now() + 60_000; ; ) {
+  for (const deadlineMs = Date.now() + 60_000; ;) {
     const response = await ask()
     if (isDone(response) || Date.now() > deadlineMs) return response
   }

@@ -134,7 +134,7 @@ t.test('SIGTERM under load: exit code 0, and no acknowledged record is lost', as
   const again = await connect(broker)
   const found: string[] = []
   for (let partition = 0; partition < 4; partition++) {
-    for (let offset = 0; ; ) {
+    for (let offset = 0; ;) {
       const row = await again.fetch('orders', { partition, offset })
       if (typeof row === 'string') throw new Error(row)
       found.push(...row.values)

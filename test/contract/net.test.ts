@@ -183,7 +183,7 @@ for (const [name, make] of twins) {
       near.connection.write([Buffer.alloc(500_000)])
       far.connection.destroy()
       const writing = async (): Promise<void> => {
-        for (let isClosed = false; !isClosed; ) {
+        for (let isClosed = false; !isClosed;) {
           near.connection.write([Buffer.alloc(1000)])
           const turn = new Promise<boolean>((resolve) => setImmediate(() => resolve(false)))
           isClosed = await Promise.race([near.closed.then(() => true), turn])

@@ -24,8 +24,7 @@ export type Command =
 
 export type Change = { type: 'set'; name: string; total: number } | { type: 'broken' }
 type Volatile =
-  | { type: 'wait'; token: Token; name: string; atLeast: number }
-  | { type: 'clearAt'; ms: number }
+  { type: 'wait'; token: Token; name: string; atLeast: number } | { type: 'clearAt'; ms: number }
 
 export type Replies = {
   add: number

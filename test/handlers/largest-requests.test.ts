@@ -150,7 +150,7 @@ function largestOf(api: AnyApi, plan: Omit<Plan, 'count'>): Buffer | null {
   if (plan.filling === 'long' && entriesPerElement < 80) return null
   // Text makes the first estimate a little too high.
   const countMax = entriesMax / (withConfigLists.includes(api.name + plan.list) ? entriesPerConfigList : 1)
-  for (let count = Math.floor(Math.min(countMax, entriesMax / entriesPerElement)); ; ) {
+  for (let count = Math.floor(Math.min(countMax, entriesMax / entriesPerElement)); ;) {
     const { frame, entries } = requestOf(api, { ...plan, count })
     if (entries <= entriesMax) return frame
     count = Math.floor((count * entriesMax) / entries)

@@ -195,7 +195,7 @@ export interface ReadBack {
 /** Reads all records of a log from `offset` on, `maxBytes` at a time. */
 export async function readAll(log: Log, offset = log.start, maxBytes = 700): Promise<ReadBack[]> {
   const records: ReadBack[] = []
-  for (let next = offset; next < log.end; ) {
+  for (let next = offset; next < log.end;) {
     const read = await log.read(next, { boundOffset: log.end, maxBytes, minOne: true })
     if (read.bytes === 0) break
     for (const bytes of read.batches)
@@ -223,7 +223,7 @@ export function segmentPath(baseOffset: number, suffix = '.log'): string {
 /** Scrubs the whole log, and returns the bytes read. @throws Faulted at the first damage */
 export async function scrubAll(log: Log): Promise<number> {
   let total = 0
-  for (let offset = 0; offset < log.end; ) {
+  for (let offset = 0; offset < log.end;) {
     const { nextOffset, bytes, fault } = await log.scrub(offset, 400)
     if (fault !== undefined) throw fault
     offset = nextOffset

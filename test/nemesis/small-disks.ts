@@ -153,7 +153,7 @@ async function check(reader: Cluster, { tp, acked, start }: Writer): Promise<str
   const end = Math.max(-1, ...expected.keys()) + 1
   const seen = new Set<number>()
   const wrong: string[] = []
-  for (let offset = start; offset < end; ) {
+  for (let offset = start; offset < end;) {
     const records = await fetch(reader, tp, offset)
     if (typeof records === 'string')
       return [`${partitionName(tp)}: reading at ${offset} is answered ${records}`]

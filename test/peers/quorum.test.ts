@@ -242,7 +242,7 @@ t.test('on real sockets, neither load nor a stalled event loop causes an electio
   t.same(brokers.epochs, epochs, 'load causes no election')
   t.ok(acknowledged > 100)
 
-  for (let untilMs = performance.now() + 900; performance.now() < untilMs; );
+  for (let untilMs = performance.now() + 900; performance.now() < untilMs;);
   propose(first, fates, 'after the stall')
   await brokers.until('the followers have responded', () => fates.length === 21)
   await brokers.converged()

@@ -173,7 +173,7 @@ class SmallWorld {
           this.#member(to).receive(from, message, this.#nowMs)
       }
       for (const [from, member] of this.#members) {
-        for (let worked = true; worked; ) {
+        for (let worked = true; worked;) {
           for (const envelope of member.turn()) posted.push({ from, ...envelope })
           worked = member.wantsHardState || member.wantsSync
           if (member.wantsHardState)

@@ -50,7 +50,7 @@ t.test('pages in both orders, searches, tails and the test kit cross the boundar
     ['oldest', values],
   ] as const) {
     const seen: unknown[] = []
-    for (let cursor = '', more = true; more; ) {
+    for (let cursor = '', more = true; more;) {
       const page = await getPage(url, `order=${order}&limit=10${cursor}`)
       seen.push(...valuesIn(page.records))
       ;[cursor, more] = [`&cursor=${page.next}`, page.more]

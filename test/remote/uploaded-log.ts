@@ -119,7 +119,7 @@ export class UploadedLog {
   /** Reads up to the end as a fetch does, and returns the base offsets of the batches. */
   async readAll(from = 0, maxBytes = MiB): Promise<number[]> {
     const offsets: number[] = []
-    for (let offset = from; offset < this.start; ) {
+    for (let offset = from; offset < this.start;) {
       const read = await this.remote.read(offset, { maxBytes, minOne: true, boundOffset: this.start })
       for (const run of read.batches) {
         for (let at = 0; at < run.length; at += batch.batchSize(run, at)) {

@@ -220,7 +220,7 @@ export function batchOf(...values: string[]): Buffer {
 
 export async function valuesOf(replica: Replica, boundOffset = replica.highWatermark): Promise<string[]> {
   const values: string[] = []
-  for (let offset = replica.log.start; offset < boundOffset; ) {
+  for (let offset = replica.log.start; offset < boundOffset;) {
     const read = await replica.log.read(offset, { boundOffset, maxBytes: 1 << 20, minOne: true })
     for (const run of read.batches) {
       for (const at of batchPositions(run)) {

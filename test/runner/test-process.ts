@@ -99,7 +99,7 @@ export async function runTestProcess(command: readonly string[], graceMs = 10_00
  * @param commands each has a script; only a batch of one may add arguments
  */
 export async function* runBatch(commands: readonly (readonly string[])[]): AsyncGenerator<Output> {
-  for (let left = commands; left.length > 0; ) {
+  for (let left = commands; left.length > 0;) {
     const outputs =
       left.length === 1
         ? [await runTestProcess([isolatedMain, ...left.flat()])]

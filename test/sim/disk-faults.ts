@@ -59,7 +59,7 @@ export class DiskFaults {
   /** Deletes a topic while the disk is full. Gives up if the broker has had more than `shutdowns`. */
   async #makeRoom(topic: string, untilMs: number, shutdowns: number): Promise<void> {
     const { clock, recorder } = this.#context
-    for (let error: string | null = null; error === null; ) {
+    for (let error: string | null = null; error === null;) {
       const resets = this.#resets
       error = await this.#operator.deleteTopic(topic)
       if (this.#shutdowns > shutdowns) return

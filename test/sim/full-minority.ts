@@ -107,7 +107,7 @@ export async function watchAcknowledgements(
   const name = partitionName(tp)
   const client = new ClusterClient(context, `prober of ${name} on ${state} disks`)
   let servedMs = clock.monotonic()
-  for (let problem: string | null = null; problem !== null || clock.monotonic() < endMs; ) {
+  for (let problem: string | null = null; problem !== null || clock.monotonic() < endMs;) {
     problem = await probe(context, client, tp)
     if (clock.monotonic() - servedMs > limitMs) {
       recorder.violate(

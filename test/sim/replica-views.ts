@@ -101,7 +101,7 @@ interface Content {
 }
 
 async function addLocal(content: Content, log: LogView, start: number, boundOffset: number): Promise<void> {
-  for (let from = start; from < boundOffset; ) {
+  for (let from = start; from < boundOffset;) {
     const read = await log.read(from, { boundOffset, maxBytes: fetchBytes, minOne: true })
     if (read.bytes === 0) throw new Faulted('bytes', `no batch holds offset ${from}`)
     const aborted = new AbortedTransactions(await log.abortedTransactions(from, read.nextOffset))

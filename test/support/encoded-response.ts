@@ -6,7 +6,7 @@ import type { EncodedResponse } from '../../src/server/dispatch.ts'
 export async function bytesOf(response: EncodedResponse): Promise<Buffer> {
   const buffers: Buffer[] = []
   for (const chunk of response?.buffers ?? []) {
-    for (let left = chunk.length; left > 0; ) {
+    for (let left = chunk.length; left > 0;) {
       const piece = isInMemory(chunk) ? [chunk] : await chunk.next(left)
       buffers.push(...piece)
       left -= sizeOf(piece)

@@ -201,7 +201,7 @@ export class Node {
   /** Resolves with all values from `offset` on, or with the name of the error. */
   async consume(topic: string, { partition = 0, offset = 0 } = {}): Promise<string[] | string> {
     const values: string[] = []
-    for (let next = offset; ; ) {
+    for (let next = offset; ;) {
       const row = await (await this.client).fetch(topic, { partition, offset: next })
       if (typeof row === 'string') return row
       values.push(...row.values)

@@ -159,7 +159,7 @@ export function fetched(answer: In): Fetched {
 /** The whole batches in fetched bytes. */
 export function heads(records: Buffer): BatchHead[] {
   const found: BatchHead[] = []
-  for (let at = 0; at + 61 <= records.length; ) {
+  for (let at = 0; at + 61 <= records.length;) {
     const size = records.readInt32BE(at + 8) + 12
     if (at + size > records.length) break
     const attributes = records.readInt16BE(at + 21)
@@ -182,7 +182,7 @@ export async function allBatches(bootstrap: string, topic: string, partition: nu
   const wire = await Wire.open(bootstrap)
   const all: BatchHead[] = []
   try {
-    for (let offset = 0n; ; ) {
+    for (let offset = 0n; ;) {
       const { errorCode, highWatermark, records } = await fetch(wire, topic, partition, offset)
       if (errorCode !== 0)
         throw new Error(`fetch of ${topic}-${partition} from ${offset}: error ${errorCode}`)

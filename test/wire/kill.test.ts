@@ -29,8 +29,7 @@ interface Steady {
 }
 
 type Told =
-  | { event: 'acked'; count: number }
-  | { event: 'done'; sent: number; acked: number; failed: string[] }
+  { event: 'acked'; count: number } | { event: 'done'; sent: number; acked: number; failed: string[] }
 
 function librdkafka(t: Test, bootstrap: string, topic: string): Steady {
   const name = 'librdkafka'

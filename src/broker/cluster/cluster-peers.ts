@@ -268,7 +268,7 @@ async function readLoggedPeers(log: LogView): Promise<{ brokers: RegisteredBroke
   const brokers = new Map<number, RegisteredBroker>()
   const retired = new Set<number>()
   try {
-    for (let offset = log.start, { end } = log; offset < end; ) {
+    for (let offset = log.start, { end } = log; offset < end;) {
       const read = await readChanges(log, offset, end, (key, value) => clusterChanges.decode(key, value))
       for (const { change } of read.changes) {
         if (change.type === 'brokerRegistered') brokers.set(change.id, change)

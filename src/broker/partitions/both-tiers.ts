@@ -32,7 +32,7 @@ export async function abortedInBothTiers(
 ): Promise<readonly AbortedTransaction[]> {
   // A transaction that spans the boundary is found in both tiers.
   const byFirstOffset = new Map<number, AbortedTransaction>()
-  for (let offset = from; offset < to; ) {
+  for (let offset = from; offset < to;) {
     const isRemote = offset < tiers.localStart
     const end = isRemote ? Math.min(to, tiers.localStart) : to
     try {
@@ -54,7 +54,7 @@ export async function findTimeInBothTiers(
   boundOffset: number,
   local: () => Promise<RecordPlace | null>,
 ): Promise<RecordPlace | null> {
-  for (let searched = fromOffset; ; ) {
+  for (let searched = fromOffset; ;) {
     const { start, localStart } = tiers
     const [from, to] = [Math.max(searched, start), Math.min(localStart, boundOffset)]
     const remote = from < to ? await tiers.remote.offsetForTime(timestamp, from, to) : null

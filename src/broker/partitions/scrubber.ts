@@ -145,7 +145,7 @@ export class Scrubber extends BackgroundLoop {
   /** Each step takes the files that belong to its offsets, so that the stored offset is all that a restart needs. */
   async #scrub(log: ScrubbedLog, range: ScrubRange): Promise<void> {
     this.#remaining = range
-    for (let { offset } = range; offset < Infinity && this.#mayRead(log); ) {
+    for (let { offset } = range; offset < Infinity && this.#mayRead(log);) {
       const { nextOffset, bytes } = await this.#step(log, offset)
       const to = nextOffset < range.endOffset ? nextOffset : Infinity
       await this.#scrubFiles(filesOf(log.replica, offset, to), log)

@@ -43,7 +43,7 @@ export class RegistrySupport {
   async *readLocal(from: number): AsyncGenerator<RecordView> {
     const topicId = this.topicId ?? ''
     try {
-      for (let offset = from; ; ) {
+      for (let offset = from; ;) {
         const local = this.#broker.partition(topicId, 0)
         if (local === undefined || local.isClosed || offset >= local.highWatermark) return
         const limits = { boundOffset: local.highWatermark, maxBytes: readBytes, minOne: true }

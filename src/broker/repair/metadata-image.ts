@@ -49,7 +49,7 @@ export async function copyMetadataImage(
 async function fetchImage(calls: Pick<PeerCalls, 'call'>, broker: number): Promise<Image> {
   const chunks: Buffer[] = []
   try {
-    for (let position = 0; ; ) {
+    for (let position = 0; ;) {
       const { offset, epoch, size, crc, chunk } = await calls.call(broker, peerCalls.metadataImage, {
         position,
       })

@@ -152,7 +152,7 @@ export class KeptCopySweeper {
     if (this.#isSweeping || this.#scope.isCancelled) return
     this.#isSweeping = true
     this.#scope.spawn(async () => {
-      for (let isDone = false; !isDone && !this.#scope.isCancelled; ) {
+      for (let isDone = false; !isDone && !this.#scope.isCancelled;) {
         await this.#scope.sleep(pauseMs + pausePerCopyMs * this.#measures.size)
         await orLater(async () => {
           const copies = this.#scope.isCancelled ? [] : this.#list().filter((copy) => !waitsForOperator(copy))

@@ -75,7 +75,7 @@ export async function keepTail(
   const tail = { directoryName, reason: 'tail', purpose: 'optional' } as const
   async function* readTail(): AsyncGenerator<readonly Buffer[]> {
     let bytesLeft = doubtBytesMax(options)
-    for (let next = offset; next < endOffset; ) {
+    for (let next = offset; next < endOffset;) {
       const read = await log.read(next, { boundOffset: endOffset, maxBytes: readBytes, minOne: true })
       if (read.bytes === 0) break
       bytesLeft -= read.bytes

@@ -181,7 +181,7 @@ export class Subscriptions {
     let missing = [...found.values()].flatMap(({ topicId, partitions }) =>
       partitions.map((_, index) => ({ topicId, index, partitions })),
     )
-    for (const deadlineMs = clock.monotonic() + waitMsMax; ; ) {
+    for (const deadlineMs = clock.monotonic() + waitMsMax; ;) {
       const responses = await askLeaders(this.#options, startCalls.offsets, missing)
       missing = []
       for (const [query, result] of responses) {

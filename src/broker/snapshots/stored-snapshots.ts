@@ -28,7 +28,7 @@ export const recordLimits = { maxExpandedBytes: 16 * 1024 * 1024 }
 /** The indexed snapshots that are committed and whole, the oldest first. @throws Faulted */
 export async function storedSnapshots(log: SettledLog): Promise<StoredSnapshot[]> {
   const found: StoredSnapshot[] = []
-  for (let from = 0; ; ) {
+  for (let from = 0; ;) {
     const place = await log.partition.offsetForTime(from)
     if (place === null) break
     const snapshot = await snapshotAt(log.partition, place.offset)
@@ -89,7 +89,7 @@ export async function* committedRecords(
   boundOffset: number,
 ): AsyncGenerator<RecordView> {
   const limits = { maxBytes: readBytes, minOne: true, boundOffset }
-  for (let next = from; next < boundOffset; ) {
+  for (let next = from; next < boundOffset;) {
     const { batches, nextOffset } = await partition.read(next, limits)
     try {
       for (const run of batches) {

@@ -86,7 +86,7 @@ class PartSearch {
 /** @throws Refused */
 async function searchLog(log: LogView, end: number, search: PartSearch): Promise<void> {
   try {
-    for (let offset = log.start; offset < end; ) {
+    for (let offset = log.start; offset < end;) {
       const read = await readChanges(log, offset, end, (key, value) => transactionChanges.decode(key, value))
       search.look(
         read.changes.flatMap(({ change }) =>

@@ -28,8 +28,7 @@ export type EnumType = Named & { readonly kind: 'enum'; readonly symbols: readon
 export type RecordType = Named & { readonly kind: 'record'; readonly fields: readonly AvroField[] }
 export type UnionType = { readonly kind: 'union'; readonly branches: readonly AvroType[] }
 export type CollectionType =
-  | { readonly kind: 'array'; readonly items: AvroType }
-  | { readonly kind: 'map'; readonly items: AvroType }
+  { readonly kind: 'array'; readonly items: AvroType } | { readonly kind: 'map'; readonly items: AvroType }
 
 export type NamedType = FixedType | EnumType | RecordType
 /** A type without inner types. */

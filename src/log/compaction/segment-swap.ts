@@ -61,7 +61,7 @@ export class SegmentSwap {
   abortMarkersBetween(from: number, end: number): number[] {
     const { snapshots, producers, controlLog } = this.#parts
     const lists = [producers.transactions.aborted.list]
-    for (let offset = from; offset < end; ) {
+    for (let offset = from; offset < end;) {
       const part = snapshots.transactionsAbove(offset, controlLog.controlEntries)
       lists.push(part?.aborted.list ?? [])
       offset = part?.offset ?? end

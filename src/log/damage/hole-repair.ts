@@ -240,7 +240,7 @@ export class HoleRepair implements Repair {
   /** Whether the peers have all offsets of a hole. Asking first saves a copy that would be given up in each round. */
   async #isSupplied(hole: Hole, fetcher: PatchFetcher): Promise<boolean> {
     const endOffset = hole.to.offset
-    for (let offset = this.#suppliedEnds.get(hole) ?? hole.from.offset; offset < endOffset; ) {
+    for (let offset = this.#suppliedEnds.get(hole) ?? hole.from.offset; offset < endOffset;) {
       this.#suppliedEnds.set(hole, offset)
       const piece = rangeOf(await fetcher.firstPiece({ offset, endOffset }))
       if (piece.offset > offset) return false

@@ -129,7 +129,7 @@ export class PatchFetcher {
   /** Searches all replicas. Returns null if the marker may have been removed, or may be a batch that none of them has. */
   async #nextMarker(producerId: number, from: number): Promise<EndTransactionMarker | null> {
     const { log, sources } = this.#options
-    for (let offset = from; offset < log.end; ) {
+    for (let offset = from; offset < log.end;) {
       const request = { offset, endOffset: log.end, bytesMax: pieceBytes }
       let next: Buffer[] = []
       for (const source of sources) {

@@ -84,7 +84,7 @@ export class PatchedCopy {
     const { source, fetcher } = this.#options
     const endOffset = hole.to.offset
     const fitting = await fetcher.exactFit(source, hole)
-    for (let { offset } = hole.from; offset < endOffset; ) {
+    for (let { offset } = hole.from; offset < endOffset;) {
       const batches = fitting.length > 0 ? fitting : await fetcher.firstPiece({ offset, endOffset })
       const piece = rangeOf(batches)
       if (piece.offset > offset)

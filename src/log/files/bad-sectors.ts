@@ -22,7 +22,7 @@ export function readAroundBadSectors(
     if (!isBadSector(error)) throw error
   }
   const length = Math.max(0, Math.min(into.length, file.size() - position))
-  for (let at = 0; at < length; ) {
+  for (let at = 0; at < length;) {
     const page = into.subarray(at, Math.min(length, at + badSectorBytes - ((position + at) % badSectorBytes)))
     try {
       page.fill(0, file.read(page, position + at))

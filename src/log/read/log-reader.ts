@@ -70,7 +70,7 @@ export class LogReader {
     let bytes = 0
     let nextOffset = offset
     let { truncations } = log
-    for (let slice = first; ; ) {
+    for (let slice = first; ;) {
       if (slice !== null) {
         if (slice.bytes.length === 0) break
         batches.push(slice.bytes)

@@ -97,7 +97,7 @@ export class PinnedSegments implements PinnedExtent {
     this.#log = log
     this.#buffers = buffers
     this.#replacements = log.segments.replacements
-    for (let { offset } = extent; offset < extent.nextOffset; ) {
+    for (let { offset } = extent; offset < extent.nextOffset;) {
       const epoch = log.controlEntries.epochOf(offset)
       const endOffset =
         epoch === extent.lastEpoch ? extent.nextOffset : log.controlEntries.epochEnd(epoch, log.end).endOffset

@@ -143,7 +143,7 @@ class SegmentScrub {
 
 /** Whether the lengths in `bytes` divide it into whole batches from `offset` to `endOffset`. */
 function spans(bytes: Buffer, offset: number, endOffset: number): boolean {
-  for (let at = 0; at + batch.batchHeaderSize <= bytes.length; ) {
+  for (let at = 0; at + batch.batchHeaderSize <= bytes.length;) {
     const size = batch.batchSize(bytes, at)
     if (size < batch.batchHeaderSize) return false
     if (at + size === bytes.length)

@@ -121,7 +121,7 @@ export class SegmentReader {
    */
   async #readFromDisk(read: DiskRead, limits: FetchLimits): Promise<ReadSlice> {
     const { segment } = read
-    for (let tried = limits; ; ) {
+    for (let tried = limits; ;) {
       try {
         const slice = await this.#readVerified(read, tried)
         return tried === limits ? slice : { ...slice, mayContinue: false }

@@ -141,7 +141,7 @@ export async function* batchesAcrossDamage(
   const file = disk.open(segment.path, 'read')
   try {
     const search = { fileSize: file.size(), endOffset: segment.nextBaseOffset ?? Infinity }
-    for (let place: OffsetPosition | null = { offset: segment.baseOffset, position: 0 }; place !== null; ) {
+    for (let place: OffsetPosition | null = { offset: segment.baseOffset, position: 0 }; place !== null;) {
       const reader: SegmentReader = new SegmentReader(segment, file, { to: place, lastEpoch: -1, lastCrc: 0 })
       const problem = yield* reader.batches(null)
       if (problem === null) return

@@ -50,7 +50,7 @@ export async function walkSegment(
   { onBatch, onFlaw }: SegmentVisitor,
 ): Promise<void> {
   let retriedPosition = -1
-  for (let place: OffsetPosition | null = start; place !== null; ) {
+  for (let place: OffsetPosition | null = start; place !== null;) {
     const { problem, position, nextOffset } = await scanFile(file, { ...bounds, ...place, onBatch })
     const from: OffsetPosition = { position, offset: nextOffset }
     const flaw = problem === null ? null : await flawAt(file, from, problem, bounds)

@@ -281,7 +281,7 @@ class Salvage {
   async #fill({ from, to }: OffsetRange, markerAt: ReadonlyMap<number, Buffer>): Promise<void> {
     const { controlEntries } = this.#log.controlLog
     const batches: Buffer[] = []
-    for (let offset = from; offset < to; ) {
+    for (let offset = from; offset < to;) {
       // Split a long gap into several segments, because an index holds 32-bit offsets relative to the first one.
       const segmentBase = offset
       const segmentEnd = Math.min(to, offset + batchOffsetsMax)

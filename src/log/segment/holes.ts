@@ -25,7 +25,7 @@ export async function nextIntactBatch(
   search: HoleSearch,
 ): Promise<HoleEnd | null> {
   const followed = new Set<number>()
-  for (let damaged = from, countedOffset = from.offset; ; ) {
+  for (let damaged = from, countedOffset = from.offset; ;) {
     const place = await placeAfter(file, damaged)
     if (place === null || place.position > search.fileSize) break
     const { position } = place
@@ -75,12 +75,12 @@ async function endByChecksum(
   putInt64(nextHeader, 0, offset)
   const window = Buffer.allocUnsafe(Math.min(windowBytes, search.fileSize - from.position))
   let crc = 0
-  for (let position = from.position + batch.checksummedFrom; position < search.fileSize; ) {
+  for (let position = from.position + batch.checksummedFrom; position < search.fileSize;) {
     const bytes = window.subarray(0, search.fileSize - position)
     if ((await readAroundBadSectorsAsync(file, bytes, position)) < bytes.length) return null
     // The next window repeats the last bytes of this one, in which a header may begin.
     const end = position + bytes.length < search.fileSize ? bytes.length - nextHeader.length : bytes.length
-    for (let at = 0; at < end; ) {
+    for (let at = 0; at < end;) {
       const found = bytes.indexOf(nextHeader, at + 1)
       const next = found < 0 ? end : Math.min(found, end)
       crc = crc32c(bytes.subarray(at, next), crc)
@@ -173,7 +173,7 @@ async function* runsAfter(
   const window = Buffer.allocUnsafe(Math.min(windowBytes, fileSize - from.position))
   /** Where the last damaged batch with a plausible header ends. */
   let predicted: OffsetPosition | null = null
-  for (let start = from.position + 1; start + batch.batchHeaderSize <= fileSize; ) {
+  for (let start = from.position + 1; start + batch.batchHeaderSize <= fileSize;) {
     const last =
       (await readAroundBadSectorsAsync(file, window.subarray(0, fileSize - start), start)) -
       batch.batchHeaderSize

@@ -85,7 +85,7 @@ export async function isZeros(
   end: number,
 ): Promise<boolean> {
   const chunk = Buffer.allocUnsafe(Math.min(65_536, end - position))
-  for (let at = position; at < end; ) {
+  for (let at = position; at < end;) {
     const got = await file.readAsync(chunk.subarray(0, end - at), at).catch((error: unknown) => {
       if (isBadSector(error)) return 0
       throw error

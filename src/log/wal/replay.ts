@@ -85,7 +85,7 @@ function spansFrom(offset: number, written: WalRecords): Span[] {
 /** Reads the batches of `spansFrom`, which may be stale or begin below `offset`. @throws Faulted */
 export function* chunksFrom(offset: number, written: WalRecords): Generator<WalBatch[], void, void> {
   for (const { records, from, to, endOffset } of spansFrom(offset, written)) {
-    for (let index = from; index < to; ) {
+    for (let index = from; index < to;) {
       let [end, bytes] = [index, 0]
       while (end < to && bytes < chunkBytesMax && end - index < chunkRecordsMax) bytes += records.bytes(end++)
       const buffer = Buffer.allocUnsafe(bytes)

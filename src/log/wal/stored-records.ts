@@ -64,7 +64,7 @@ export class StoredRecords {
     let position = int64At(record, 0)
     let previousCrc = uint32At(record, 8)
     const appendedMs = int64At(record, 12)
-    for (let at = recordHeaderBytes; at < record.length; ) {
+    for (let at = recordHeaderBytes; at < record.length;) {
       const check = checkBatch(record, at, record.length)
       if (!check.ok) throw this.#changed(start + at)
       batches.push({ bytes: record.subarray(at, at + check.size), position, previousCrc, appendedMs })
@@ -118,7 +118,7 @@ class FileScan {
 
   /** A frame is synced before the next one is written, so only the last one can be torn. */
   async run(): Promise<Map<string, StoredRecords>> {
-    for (let end = await this.#addFrames(0); await this.#hasFrameAfter(end); ) {
+    for (let end = await this.#addFrames(0); await this.#hasFrameAfter(end);) {
       // Look again: a tool may read the file of a running broker, which has written both frames in the meantime.
       await this.#load(end)
       const before = end

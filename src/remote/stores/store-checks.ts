@@ -51,7 +51,7 @@ function falseIfFaulted(error: unknown): false {
 export async function brokersUsing(store: ObjectStore, clusterId: string): Promise<Set<number>> {
   const prefix = markersPrefix(clusterId)
   const ids = new Set<number>()
-  for (let after: string | undefined; ; ) {
+  for (let after: string | undefined; ;) {
     const { objects, isTruncated } = await store.list(prefix, after)
     for (const { key } of objects) ids.add(Number(key.slice(prefix.length)))
     if (!isTruncated) return ids

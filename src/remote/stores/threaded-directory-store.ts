@@ -122,7 +122,7 @@ export class ThreadedDirectoryStore implements StoreCalls {
     const copy = Buffer.from(new ArrayBuffer(sizeOf(content)))
     let copied = 0
     for (const part of content) {
-      for (let at = 0; at < part.length; ) {
+      for (let at = 0; at < part.length;) {
         const count = part.copy(copy, copied, at, at + pieceBytes - (copied % pieceBytes))
         at += count
         copied += count

@@ -60,7 +60,7 @@ export function backlogBytes(log: LogView): number {
 /** The leader epochs of the records in [from, to), which lie in the local log. */
 export function epochsBetween(log: LogView, from: number, to: number): EpochOffset[] {
   const epochs: EpochOffset[] = []
-  for (let offset = from; offset < to; ) {
+  for (let offset = from; offset < to;) {
     const epoch = log.epochOf(offset)
     epochs.push({ epoch, offset })
     offset = Math.max(offset + 1, log.epochEnd(epoch).endOffset)

@@ -36,7 +36,7 @@ export async function readObject(source: ObjectSource): Promise<ReadObject | nul
   const builder = new RecordsObjectBuilder()
   const buffers: Buffer[] = []
   let offset = from
-  for (let bytes = 0; offset < to && bytes < bytesMax; ) {
+  for (let bytes = 0; offset < to && bytes < bytesMax;) {
     await loopBudget.yieldIfSpent()
     source.checkLeads()
     if (from < log.start) return null

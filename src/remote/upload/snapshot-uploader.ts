@@ -162,7 +162,7 @@ export class SnapshotUploader {
     const mayDelete = (): boolean =>
       history.deletable !== 'nothing' && !(partition.settings.remoteStorage === 'off' && history.keepsDropped)
     if (state === this.#sweptFor || !mayDelete() || !snapshots.mayExist(partition)) return
-    for (let after: string | undefined, hasMore = true; hasMore; ) {
+    for (let after: string | undefined, hasMore = true; hasMore;) {
       const { objects, isTruncated } = await store.list(this.#prefix, after)
       await history.verify()
       if (!mayDelete()) return

@@ -119,7 +119,7 @@ export class TopicDeletions {
   /** Returns the number of objects that there were. */
   async #empty(prefix: string): Promise<number> {
     const { store } = this.#context
-    for (let count = 0, after: string | undefined; ; ) {
+    for (let count = 0, after: string | undefined; ;) {
       const { objects, isTruncated } = await store.list(prefix, after)
       if (objects.length > 0) await store.remove(objects.map(({ key }) => key))
       count += objects.filter(({ key }) => !isDelayRecord(key)).length

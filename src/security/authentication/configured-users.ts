@@ -103,7 +103,7 @@ export function parseScramUsers(setting: string, text: string): ConfiguredUser[]
     if (!isScramMechanism(mechanism)) throw refuse(notation)
     const fields = new Map<string, string>()
     field.lastIndex = entryStart.lastIndex
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false; !isLast;) {
       const [, name, quoted, bare = '', end] = field.exec(text) ?? []
       if (name === undefined || fields.has(name)) throw refuse(notation)
       fields.set(name, quoted ?? bare.trim())

@@ -112,7 +112,7 @@ export class GatewayLeaders {
     const { clock } = this.#settings.transport
     const deadlineMs = clock.monotonic() + timeoutMs
     const [results, errors] = [new Map<Part, Result>(), new Map<Part, KafkaError>()]
-    for (let left = parts; ; ) {
+    for (let left = parts; ;) {
       const queries = left.map((part) => ({ part, route: this.routeOf(topic, part.partition) }))
       for (const [at, outcome] of (await sendToLeaders(this.#scope, queries, send)).entries()) {
         const part = left[at] as Part

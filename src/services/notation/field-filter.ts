@@ -21,7 +21,7 @@ const termPattern = new RegExp(
 /** @throws RecordFault that quotes the invalid term */
 export function parseFilter(filter: string): FilterTerm[] {
   const terms: FilterTerm[] = []
-  for (let rest = filter.trim(); rest !== ''; ) {
+  for (let rest = filter.trim(); rest !== '';) {
     const [term, part, path = '', operator, operand = ''] = termPattern.exec(rest) ?? []
     if (term === undefined || (part === 'header' && path === '')) throw invalid(rest)
     terms.push({

@@ -54,7 +54,7 @@ class Tokens {
     const text = this.#text
     let at = this.end
     let depthMax = isOpening(first) ? 1 : 0
-    for (let depth = depthMax; depth > 0; ) {
+    for (let depth = depthMax; depth > 0;) {
       const code = text.charCodeAt(at++)
       if (code === quote) at = this.#stringEnd(at)
       else if (isOpening(code)) depthMax = Math.max(depthMax, ++depth)

@@ -15,8 +15,7 @@ export interface StoreMatch {
 }
 
 export type StoreEffect =
-  | { readonly type: 'fail'; readonly failure: StoreFailure }
-  | { readonly type: 'delay'; readonly ms: number }
+  { readonly type: 'fail'; readonly failure: StoreFailure } | { readonly type: 'delay'; readonly ms: number }
 
 interface Rule {
   readonly match: StoreMatch

@@ -47,7 +47,7 @@ export function recordsFrom(
 async function read(partition: Partition, from: number, isolation: IsolationLevel): Promise<RecordView[]> {
   const boundOffset = partition.readableEnd(isolation)
   const records: RecordView[] = []
-  for (let offset = from; offset < boundOffset; ) {
+  for (let offset = from; offset < boundOffset;) {
     const { batches, bytes, nextOffset } = await partition.read(offset, {
       maxBytes: readBytesMax,
       minOne: true,

@@ -103,7 +103,7 @@ class Stream {
     // Like TCP, this does not send a segment for every byte that becomes free, because segments would get
     // smaller and smaller. @source RFC 9293 3.8.6.2.1
     if (freeBytes >= Math.min(this.pendingBytes, windowBytes / 4)) {
-      for (let left = Math.min(this.pendingBytes, freeBytes); left > 0; ) {
+      for (let left = Math.min(this.pendingBytes, freeBytes); left > 0;) {
         const chunk = this.#take(this.#path.chunkBytes(left))
         left -= chunk.length
         this.#send(chunk)

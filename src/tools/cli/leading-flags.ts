@@ -11,7 +11,7 @@ export function moveLeadingFlags(root: Command, words: readonly string[]): strin
   const rest = [...words]
   const names: string[] = []
   const flags: string[] = []
-  for (let command = root; command.commands.length > 0; ) {
+  for (let command = root; command.commands.length > 0;) {
     const [word = ''] = rest
     const subcommand = subcommandOf(command, word)
     if (selectingFlag.test(word)) flags.push(...rest.splice(0, word.includes('=') ? 1 : 2))

@@ -175,7 +175,7 @@ export class NewerValues {
 
   /** Reads the partition up to its present end. If it finds a newer record of a lost key, no more records of that key are appended. */
   async #readToEnd(): Promise<void> {
-    for (let end = Infinity; this.#position < end; ) end = Math.min(end, await this.#fetch())
+    for (let end = Infinity; this.#position < end;) end = Math.min(end, await this.#fetch())
   }
 
   /** Returns the last stable offset. */

@@ -61,7 +61,7 @@ function wrap(text: string, width: number): string[] {
   if (widthOf(text) <= width) return [text]
   const indent = text.startsWith('  ') ? '  ' : ''
   const lines: string[] = []
-  for (let rest = text.slice(indent.length); rest !== ''; ) {
+  for (let rest = text.slice(indent.length); rest !== '';) {
     const fitting = take(rest, width - indent.length).join('')
     const line = fitting === rest ? rest : (/^.+[ ,;]/.exec(fitting)?.[0] ?? fitting)
     lines.push(indent + line)

@@ -228,7 +228,7 @@ export class Migration {
       for (const remark of this.#log.update(part, remarks)) await this.#options.report(remark)
     }
     const repeat = async (part: Part, pauseAfter: (tookMs: number) => number, firstPauseMs = 0) => {
-      for (let pauseMs = firstPauseMs; !signal.aborted; ) {
+      for (let pauseMs = firstPauseMs; !signal.aborted;) {
         await this.#sleep(pauseMs)
         const startMs = this.#nowMs
         await run(part)
@@ -394,7 +394,7 @@ export class Migration {
     const { followIntervalMs = 0 } = this.#options
     // Discards continue meanwhile, or the target would delete the records before a wrong snapshot.
     const untilCheckpoint = async (sinceMs: number): Promise<void> => {
-      for (let checkedMs = this.#nowMs; this.#isFollowing && this.#reached.atMs < sinceMs; ) {
+      for (let checkedMs = this.#nowMs; this.#isFollowing && this.#reached.atMs < sinceMs;) {
         await this.#sleep(checkpointPauseMs)
         if (this.#nowMs - checkedMs < Math.max(followIntervalMs, checkpointWaitMs)) continue
         await this.#copyDiscards()

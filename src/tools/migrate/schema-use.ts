@@ -209,7 +209,7 @@ export class SchemaUse {
     end: number,
     finds: (records: Sampled[]) => boolean,
   ): Promise<boolean> {
-    for (let offset = start; offset < end; ) {
+    for (let offset = start; offset < end;) {
       const { records, nextOffset } = await this.#read({ ...place, offset }, scanBytes)
       if (finds(records)) return true
       offset = nextOffset

@@ -153,7 +153,7 @@ async function forceClusterLog(broker: StoppedBroker, plan: RecoveryPlan): Promi
   const changes = changesOf(await broker.clusterState(), plan)
   const member = memberOf(broker.nodeId, incarnationAfter(plan, broker.nodeId))
   await force(broker, clusterLogName, { member, revision: 0 }, (log) => {
-    for (let at = 0; at < changes.length; ) {
+    for (let at = 0; at < changes.length;) {
       const batch = new ChangeBatch<ClusterChange, never>()
       for (
         let change = changes[at];

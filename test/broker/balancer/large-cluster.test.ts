@@ -20,7 +20,7 @@ function plan(view: BalancerView) {
     return has.call(this, key)
   }
   try {
-    for (const steps = decide(view); ; ) {
+    for (const steps = decide(view); ;) {
       const before = lookUps
       const step = steps.next()
       most = Math.max(most, lookUps - before)

@@ -45,7 +45,7 @@ async function send(announced: Buffer[], found: Buffer[], preceding: Buffer[] = 
     preceding,
   )
   try {
-    for (let left = records.length; left > 0; ) left -= sizeOf(await records.next(1))
+    for (let left = records.length; left > 0;) left -= sizeOf(await records.next(1))
     return { isUnfit }
   } catch (error) {
     return { isUnfit, message: (error as Error).message }

@@ -51,7 +51,7 @@ export function search<State>(system: System<State>, statesMax: number): SearchR
   }
 
   let number = 0
-  for (let level = [system.initial]; level.length > 0; ) {
+  for (let level = [system.initial]; level.length > 0;) {
     const nextLevel: State[] = []
     for (const state of level) {
       let transitions: readonly Transition<State>[]

@@ -22,7 +22,7 @@ for (const options of [one, three]) {
     SimulatedCluster.run(options, async (cluster) => {
       await cluster.start()
       let step = 0
-      for (let hasCrashed = true; hasCrashed; ) {
+      for (let hasCrashed = true; hasCrashed;) {
         const topic = `topic-${++step}`
         const end = losePowerAt(cluster, 1, step)
         await cluster.withClient(async (client) => {
@@ -43,7 +43,7 @@ for (const options of [one, three]) {
 
 t.test('a power loss at any step of the first start is no loss', async (t) => {
   let step = 0
-  for (let hasCrashed = true; hasCrashed; ) {
+  for (let hasCrashed = true; hasCrashed;) {
     await SimulatedCluster.run({ ...one, seed: ++step }, async (cluster) => {
       const end = losePowerAt(cluster, 1, step)
       await Promise.race([cluster.machine(1).start(), cluster.pass(300)])

@@ -140,7 +140,7 @@ export async function transactions(
     t.type(error, TransactionAborted)
     t.match(error, { retriable: true })
     // An election may take longer than the timeout.
-    for (let isCommitted = false; !isCommitted; ) {
+    for (let isCommitted = false; !isCommitted;) {
       try {
         await producer.transaction((transaction) => transaction.send({ topic, value: 'b' }))
         isCommitted = true

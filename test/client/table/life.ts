@@ -130,7 +130,7 @@ class Life {
       () => this.#pass(30),
       () => this.#visit(this.#ledger, 1, quietKeys),
     ]
-    for (const remaining = [...steps, ...steps]; remaining.length > 0; ) {
+    for (const remaining = [...steps, ...steps]; remaining.length > 0;) {
       await remaining.splice(this.#below(remaining.length), 1)[0]?.()
       await this.#pass(this.#below(4))
       await this.#visit(this.#ledger, 1 + this.#below(4))

@@ -20,7 +20,7 @@ const consumer = client.consumer({
   ...{ from: 'beginning', isolation: 'read_committed', autoCommit: false, batchRecordsMax: 20 },
 })
 let batches = 0
-for (let isOver = false; !isOver; ) {
+for (let isOver = false; !isOver;) {
   try {
     await producer.transform(consumer, ({ records }, transaction) => {
       for (const { value } of records) {

@@ -217,7 +217,7 @@ t.test('at the memory limit, later records wait until earlier ones have left', a
   t.match(queue.figures()?.waiting, { recordsMax: limit, records: 2 * 3 * unconfirmedMax })
   t.equal(node.events.filter(({ event }) => event === 'share.waiting.limit').length, 1)
   node.clock.jump(hourMs)
-  for (let next = 0; next <= limit; ) {
+  for (let next = 0; next <= limit;) {
     const range = /^(\d+)-(\d+)#1$/.exec(await a.fetch({ ...patient, batchSize: limit }))
     if (!t.equal(Number(range?.[1]), next)) return
     await a.acknowledge(`accept ${next}-${range?.[2]}`)

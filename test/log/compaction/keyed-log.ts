@@ -216,7 +216,7 @@ export async function* batchesOf(
   maxBytes = 700,
   end = log.end,
 ): AsyncGenerator<{ bytes: Buffer; at: number; from: number }, void> {
-  for (let next = start; next < end; ) {
+  for (let next = start; next < end;) {
     const read = await log.read(next, { boundOffset: end, maxBytes, minOne: true })
     if (read.bytes === 0) throw new Error(`nothing to read at ${next} of ${end}`)
     for (const bytes of read.batches) {

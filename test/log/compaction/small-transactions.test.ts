@@ -15,7 +15,7 @@ async function run(configs: Record<string, string>): Promise<{ sizes: number[]; 
   const keyed = await KeyedLog.open(bench)
   const sizes: number[] = []
   let rounds = 0
-  for (let sequence = 0; sizes.length < segments; ) {
+  for (let sequence = 0; sizes.length < segments;) {
     for (let count = 0; count < 5; count++) {
       const transaction = { isAborted: false }
       keyed.append([['key', 'x']], { producerId: 1, producerEpoch: 0, baseSequence: sequence++ }, transaction)

@@ -11,7 +11,7 @@ const everything = { maxBytes: 1 << 30, minOne: true }
 
 /** Reads from `offset` to the end of the log, `maxBytes` at a time, and adds what it gets to `seen`. */
 async function readOn(log: Log, offset: number, maxBytes: number, seen: Buffer[] = []): Promise<Buffer> {
-  for (let next = offset; next < log.end; ) {
+  for (let next = offset; next < log.end;) {
     const read = await log.read(next, { boundOffset: log.end, maxBytes, minOne: true })
     seen.push(Buffer.concat(read.batches))
     releaseAll(read.batches)

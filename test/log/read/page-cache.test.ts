@@ -97,7 +97,7 @@ t.test(
     }
     const read = (offset: number) => log.read(offset, { boundOffset: log.end, maxBytes: 300, minOne: true })
     await fill()
-    for (let offset = 0; offset < 500; ) offset = (await read(offset)).nextOffset
+    for (let offset = 0; offset < 500;) offset = (await read(offset)).nextOffset
     t.ok(trips > 200, `${trips} of ${reads} reads were off the event loop`)
     t.ok(reads - trips <= 20, `${reads - trips} were not`)
     await fill()

@@ -30,7 +30,7 @@ async function start() {
 
 async function bytesOf(pinned: PinnedExtent, maxBytes: number): Promise<Buffer> {
   let bytes = Buffer.alloc(0)
-  for (let { offset } = pinned.extent; bytes.length < pinned.extent.bytes; ) {
+  for (let { offset } = pinned.extent; bytes.length < pinned.extent.bytes;) {
     const read = await pinned.read(offset, bytes.length, maxBytes)
     bytes = Buffer.concat([bytes, ...read.batches])
     offset = read.nextOffset

@@ -113,7 +113,7 @@ t.test('a pass continues after damage, also within a segment', async (t) => {
   flip((first?.bytes ?? 0) - 10)
   flip(100, second?.baseOffset)
   const damaged: number[] = []
-  for (let offset = 0; offset < log.end; ) {
+  for (let offset = 0; offset < log.end;) {
     const { nextOffset, fault } = await log.scrub(offset, 400)
     if (fault !== undefined) damaged.push(offset)
     offset = nextOffset

@@ -282,7 +282,7 @@ t.test('a producer is still known when all its batches are deleted', async (t) =
       let sequence = 0
       const fill = async (segments: number): Promise<void> => {
         const wanted = (log.segmentSummaries.at(-1)?.baseOffset ?? 0) + 1
-        for (let count = 0, last = wanted - 1; count < segments; ) {
+        for (let count = 0, last = wanted - 1; count < segments;) {
           append(log, { producerId: 8, producerEpoch: 0, baseSequence: sequence++ })
           await flush(log)
           const now = log.segmentSummaries.at(-1)?.baseOffset ?? 0

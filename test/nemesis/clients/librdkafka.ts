@@ -87,7 +87,7 @@ export class LibrdkafkaReader {
     const { recording } = this.#context
     const total = ends.reduce((sum, end) => sum + end, 0)
     const member = this.#member
-    for (let seen = -1; member.look().values.size < total && seen < member.values.size; ) {
+    for (let seen = -1; member.look().values.size < total && seen < member.values.size;) {
       seen = member.values.size
       await sleepUntil(() => member.look().values.size >= total, stalledMs)
     }

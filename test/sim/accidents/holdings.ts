@@ -73,7 +73,7 @@ function originalFrom({ mount: disk }: Machine, directory: string, batches: read
 function tailOf(log: LogView, inSegments: readonly Buffer[], inWal: readonly Buffer[]): Buffer[] {
   const newest = new Map(inWal.map((bytes) => [batch.baseOffset(bytes, 0), bytes]))
   const tail: Buffer[] = []
-  for (let last = inSegments.at(-1); last !== undefined; ) {
+  for (let last = inSegments.at(-1); last !== undefined;) {
     const offset = batch.nextOffset(last, 0)
     last = offset < log.end ? newest.get(offset) : undefined
     if (last === undefined || batch.leaderEpoch(last, 0) !== log.epochOf(offset)) break
@@ -95,7 +95,7 @@ function batchesInWal({ mount, disk, dataDir }: Machine): Map<string, Buffer[]> 
   for (const fileName of mount.stat(directory) === null ? [] : mount.list(directory).toSorted()) {
     const id = parseWalFileName(fileName)?.id
     for (const frame of id === undefined ? [] : intactFrames(disk.bytesOf(`${directory}/${fileName}`), id)) {
-      for (let at = frameHeaderBytes; at < frame.length; ) {
+      for (let at = frameHeaderBytes; at < frame.length;) {
         const nameEnd = at + 1 + frame.readUInt8(at)
         const name = frame.toString('utf8', at + 1, nameEnd)
         const start = nameEnd + recordHeaderBytes
@@ -109,7 +109,7 @@ function batchesInWal({ mount, disk, dataDir }: Machine): Map<string, Buffer[]> 
 }
 
 function* intactFrames(file: Buffer, fileId: Buffer): Generator<Buffer> {
-  for (let at = 0; file.subarray(at + 8, at + frameHeaderBytes).equals(fileId); ) {
+  for (let at = 0; file.subarray(at + 8, at + frameHeaderBytes).equals(fileId);) {
     const frame = file.subarray(at, at + file.readUInt32BE(at + 4))
     if (frame.length < frameHeaderBytes || frame.readUInt32BE(0) !== crc32c(frame.subarray(4))) return
     yield frame

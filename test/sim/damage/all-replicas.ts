@@ -243,7 +243,7 @@ export class DamageWaves {
 
 /** Compaction merges empty batches, so copies are compared by their offsets. */
 function isCovered({ offset, endOffset }: StoredBatch, others: readonly StoredBatch[]): boolean {
-  for (let next = offset; next < endOffset; ) {
+  for (let next = offset; next < endOffset;) {
     const copy = others.find((other) => other.offset <= next && next < other.endOffset)
     if (copy === undefined) return false
     next = copy.endOffset

@@ -82,7 +82,7 @@ export class FullMajority {
   /** Sends about `bytes` of records to all partitions in turn. Gives up after a few refusals. */
   async #produce(bytes: number): Promise<void> {
     const { partitions } = this.#context
-    for (let sent = 0, refused = 0; sent * recordBytes < bytes && refused < 5; ) {
+    for (let sent = 0, refused = 0; sent * recordBytes < bytes && refused < 5;) {
       const tp = partitions[sent % partitions.length] as TopicPartition
       if ((await probe(this.#context, this.#client, tp, recordBytes)) === null) sent++
       else await sleep(this.#context, 100 * ++refused)

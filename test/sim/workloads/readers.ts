@@ -36,7 +36,7 @@ export async function readAll(context: Context, name: string): Promise<string | 
     context.recorder.begin(name).end('ok', { kind: 'seek', key: partitionName(tp) })
     const start = await boundOf(context, client, name, tp, 'earliest')
     if (typeof start === 'string') return `${partitionName(tp)}: ListOffsets ${start}`
-    for (let offset = start; ; ) {
+    for (let offset = start; ;) {
       const limits = { maxWaitMs, partitionMaxBytes: 100_000, isFinal: true }
       const next = await readOnce(context, client, name, tp, offset, limits)
       if (typeof next === 'string') return `${partitionName(tp)}: Fetch at ${offset} ${next}`

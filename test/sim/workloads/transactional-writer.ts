@@ -26,7 +26,7 @@ export async function writeTransactions(
     })
     try {
       await producer.initTransactions()
-      for (let isAlive = true; isAlive && !context.isStopping; ) {
+      for (let isAlive = true; isAlive && !context.isStopping;) {
         const transaction = producer.transaction()
         const end = await fill(transaction)
         // An outage that begins while the transaction is open separates its records from its marker.

@@ -101,7 +101,7 @@ t.test('timers are cleared, refreshed and ordered as in Node', async (t) => {
 
 t.test('a loop that polls with setImmediate lets time pass', async (t) => {
   const { elapsedMs } = await simulate(quiet, async () => {
-    for (const endMs = performance.now() + 20; performance.now() < endMs; ) await immediate()
+    for (const endMs = performance.now() + 20; performance.now() < endMs;) await immediate()
   })
   t.equal(Math.round(elapsedMs), 20)
 })

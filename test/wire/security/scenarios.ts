@@ -13,11 +13,7 @@ import {
 } from './secured-broker.ts'
 
 export type Fault =
-  | 'wrong password'
-  | 'expired token'
-  | 'wrong host name'
-  | 'untrusted certificate'
-  | 'no client certificate'
+  'wrong password' | 'expired token' | 'wrong host name' | 'untrusted certificate' | 'no client certificate'
 
 export interface Scenario {
   /** Also the name of its topic and its group. */

@@ -91,7 +91,7 @@ export class ScanCache {
     // Within a leader epoch, only compaction changes committed records.
     const key = `${scan.projection.name} ${scan.isolation} ${epoch} ${compactedEndOf(log)}`
     let isComplete = true
-    for (let offset = scan.from; offset < to; ) {
+    for (let offset = scan.from; offset < to;) {
       if (this.#loopBudget.isSpent) await this.#loopBudget.yieldIfSpent()
       const chunks = this.#chunks.get(partition)?.get(key) ?? []
       const next = chunks[indexOf(chunks, offset)]

@@ -48,7 +48,7 @@ export async function contentMd5(
   let [copied, filled] = [0, 0]
   let digest: string | null = null
   for (const part of content) {
-    for (let at = 0; at < part.length; ) {
+    for (let at = 0; at < part.length;) {
       const count = part.copy(shared, filled, at)
       at += count
       filled += count

@@ -111,7 +111,7 @@ export class S3Store implements ObjectStore {
       ...(continues && { 'start-after': this.#prefix + after }),
     }
     // A truncated page may be empty, or hold only what other programs have put there.
-    for (let token: string | null = null; ; ) {
+    for (let token: string | null = null; ;) {
       const response: S3Response = await this.#client.send(operation, {
         method: 'GET',
         key: '',

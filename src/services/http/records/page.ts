@@ -184,7 +184,7 @@ class PageMerge {
     const lane = this.#queue.pop()
     if (lane === undefined || lane.isDone) return
     let low = 0
-    for (let high = this.#queue.length; low < high; ) {
+    for (let high = this.#queue.length; low < high;) {
       const middle = (low + high) >> 1
       if (lane.compare(this.#queue[middle] ?? lane) < 0) low = middle + 1
       else high = middle

@@ -69,9 +69,9 @@ export async function shrink<Run extends Attempt>(
   await acceptFirst([[], ...byKind.sort((a, b) => a.length - b.length), fired])
 
   // Removes ever smaller chunks, until no single fault can be removed.
-  for (let size = Math.ceil(best.faults.length / 2); size >= 1; ) {
+  for (let size = Math.ceil(best.faults.length / 2); size >= 1;) {
     const before = best.faults.length
-    for (let at = 0; at < best.faults.length; ) {
+    for (let at = 0; at < best.faults.length;) {
       if (!(await accept(best.faults.filter((_, index) => index < at || index >= at + size)))) at += size
     }
     if (size > 1 || best.faults.length === before) size = size === 1 ? 0 : Math.ceil(size / 2)
@@ -84,7 +84,7 @@ export async function shrink<Run extends Attempt>(
   await acceptFirst(fired.map((fault) => [fault]))
 
   // Some faults only delay the application until a later one hits it.
-  for (let before = Infinity; best.faults.length < before; ) {
+  for (let before = Infinity; best.faults.length < before;) {
     before = best.faults.length
     await acceptFirst(best.faults.flatMap((_, index) => withoutDelay(best.faults, index)))
   }

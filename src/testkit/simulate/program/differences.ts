@@ -5,11 +5,7 @@
 
 /** Mistakes that Node rejects, but that bundlers and TypeScript loaders accept. */
 export type Leniency =
-  | 'inexact specifier'
-  | 'missing import attribute'
-  | 'undetected export'
-  | 'module format'
-  | 'missing preload'
+  'inexact specifier' | 'missing import attribute' | 'undetected export' | 'module format' | 'missing preload'
 
 /** Features of Node that the simulation cannot reproduce. */
 export type Limitation =

@@ -97,7 +97,7 @@ export function selectBatches(
   const batches: Buffer[] = []
   let nextOffset = from
   let hasGap = false
-  for (let at = 0; at < records.length && nextOffset < until; ) {
+  for (let at = 0; at < records.length && nextOffset < until;) {
     const checked = checkBatch(records, at, records.length)
     if (!checked.ok) {
       throw new BackupFailed(

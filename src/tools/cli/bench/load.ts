@@ -113,7 +113,7 @@ export class Load {
     const { rate, records = Infinity, duration = Infinity, warmup, timeout } = this.#options
     const endMs = this.#startMs + (warmup + duration) * 1000
     let turnMs = this.#startMs
-    for (let number = 0, measured = 0; measured < records && !signal.aborted && !this.#hasFailed; ) {
+    for (let number = 0, measured = 0; measured < records && !signal.aborted && !this.#hasFailed;) {
       const nowMs = performance.now()
       const dueMs = rate === undefined ? nowMs : this.#startMs + (number * 1000) / rate
       if (dueMs >= endMs) return

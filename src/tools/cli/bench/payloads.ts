@@ -59,7 +59,7 @@ function orderEvent(size: number): string {
 }
 
 function itemsWithin(size: number): string {
-  for (let text = ''; ; ) {
+  for (let text = ''; ;) {
     const item = JSON.stringify({
       sku: `SKU-${randomInt(100_000, 1_000_000)}`,
       product: pick(products),

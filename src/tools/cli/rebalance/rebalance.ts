@@ -145,7 +145,7 @@ class Run {
     const { clock, observer } = this.#context
     const queue = this.#queue
     let last = { atMs: clock.monotonic(), movesDone: -1, bytesCopied: 0 }
-    for (let delayMs = pollMs.min; !queue.isEmpty; ) {
+    for (let delayMs = pollMs.min; !queue.isEmpty;) {
       this.#throwIfInterrupted()
       const failure = await transientFailureOf(queue.advance((running) => this.#throttle.cover(running)))
       const progress = await this.#progress()

@@ -108,7 +108,7 @@ export async function* recordPairs(
     source.open(sourceBatch)
     target.open(targetBatch)
     const pairs: RecordPair[] = []
-    for (let offset = Math.min(source.offset, target.offset); Number.isFinite(offset); ) {
+    for (let offset = Math.min(source.offset, target.offset); Number.isFinite(offset);) {
       pairs.push({ offset, source: source.take(offset), target: target.take(offset) })
       offset = Math.min(source.offset, target.offset)
     }

@@ -95,7 +95,7 @@ export class LogClient {
     end: number,
     bytesMax: number,
   ): AsyncGenerator<Buffer, void> {
-    for (let offset = from, until = end; offset < until; ) {
+    for (let offset = from, until = end; offset < until;) {
       const { batches, nextOffset, readableEnd } = await this.fetch(route, offset, bytesMax)
       if (until === Infinity) until = readableEnd
       else if (nextOffset === offset)

@@ -311,7 +311,7 @@ function* splitImport(
   let hidden: HiddenRange[] = []
   let count = 0
   for (const range of ranges) {
-    for (let { from } = range; from < range.end; ) {
+    for (let { from } = range; from < range.end;) {
       const end = Math.min(range.end, from + importedMarkersMax - count)
       hidden.push({ from, end })
       count += end - from

@@ -27,10 +27,7 @@ export type Fault =
   | { readonly kind: 'loseResponse' | 'refuse'; readonly api: 'Produce' | 'EndTxn' | 'TxnOffsetCommit' }
 
 export type ProducerStep =
-  | Send
-  | Transact
-  | Fault
-  | { readonly kind: 'reconnect'; readonly isAwaited: boolean }
+  Send | Transact | Fault | { readonly kind: 'reconnect'; readonly isAwaited: boolean }
 
 export interface ProducerProgram {
   readonly idempotent: boolean

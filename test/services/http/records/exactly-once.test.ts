@@ -72,7 +72,7 @@ for (let seed = 1; seed <= seeds; seed++) {
     )
 
     const backwards: typeof seen = []
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       const page = await getPage(url, `${query()}&order=newest&cursor=${cursor}`)
       backwards.push(...page.records)
       await producer.send({ topic: 'orders', value: 'newer than the cursor' })

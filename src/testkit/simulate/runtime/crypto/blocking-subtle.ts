@@ -9,8 +9,7 @@ interface Thread {
 }
 
 type Reply =
-  | { readonly value: unknown }
-  | { readonly name: string; readonly message: string; readonly code: unknown }
+  { readonly value: unknown } | { readonly name: string; readonly message: string; readonly code: unknown }
 
 const waitMsMax = 120_000
 const source = `
