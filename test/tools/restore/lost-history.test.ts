@@ -19,6 +19,7 @@ async function start(t: Test, count: number) {
     'remote.log.storage.system.enable': true,
     'lograft.remote.url': pathToFileURL(newDirectory(t)).href,
     'remote.log.manager.task.interval.ms': 100,
+    'lograft.remote.delete.delay.ms': 0,
     'lograft.disk.free.bytes.min': 0,
   }
   const cluster = await startProcessCluster({ count, settings, readyWithinMs: 90_000 }, t)
