@@ -11,7 +11,7 @@
 #   python   Confluent's serializers in a virtual environment; needs Python 3.15
 #   openapi  schemathesis, in a virtual environment of its own; likewise
 #   go       the Go clients, into Go's own caches; needs Go 1.27
-#   smoke    jest, vitest and axe-core, which CI uses too
+#   smoke    jest, vitest, axe-core and OpenTelemetry's SDK 2, which CI uses too
 #   recipes  pg, PGlite and AWS's signer for MSK, which examples import
 #   node     ts-jest, TypeScript 6, NestJS and the package linters, for the tests of the packed tarball; the registry's clients; what simulate runs
 #   bullmq   BullMQ and Debian's Redis, for the queues benchmark; Redis needs root or sudo

@@ -76,7 +76,7 @@ export function runSessions(t: Test, release: Release, sessions: readonly Sessio
     )
 }
 
-/** Returns a directory in which this build is installed as it is packed. All other packages are those of the checkout, or test runners. */
+/** Returns a directory in which this build is installed as it is packed. All other packages are those of the checkout, or of the part `smoke`. */
 function install(): string {
   const directory = temporaryDirectory()
   symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'))
@@ -84,8 +84,9 @@ function install(): string {
   for (const path of ['package.json', 'build/bundle'])
     cpSync(join(root, path), join(lograft, path), { recursive: true, preserveTimestamps: true })
   execFileSync(process.execPath, [join(root, 'build/scripts/commonjs.js'), lograft])
-  for (const runner of ['jest', 'vitest'])
-    symlinkSync(join(smokeTools.modules, runner), join(lograft, '..', runner))
+  // The previous manual uses an SDK of OpenTelemetry that needs an older API than the checkout has.
+  for (const name of ['jest', 'vitest', '@opentelemetry'])
+    symlinkSync(join(smokeTools.modules, name), join(lograft, '..', name))
   return join(directory, 'application')
 }
 
