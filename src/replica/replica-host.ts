@@ -127,6 +127,13 @@ const earlyVotesMax = 10_000
  */
 const flushesPerTurnMax = 8
 
+/**
+ * Waking a quorum costs its brokers about 0.1 ms of CPU time, so a millisecond for each replica keeps that share small. The
+ * first hundred cost too little to delay anything, and the upper limit bounds how late a failure is detected.
+ */
+const sessionMsMinOf = (replicas: number, electionTimeoutMs: number): number =>
+  Math.min(Math.max(0, replicas - 100), 2 * electionTimeoutMs)
+
 export class ReplicaHost implements MemberHost {
   readonly clock: Clock
   readonly syncs: SyncQueue
@@ -189,6 +196,7 @@ export class ReplicaHost implements MemberHost {
       random: world.random,
       everyMs: settings.heartbeatMs,
       silenceMs: settings.electionTimeoutMs / 2,
+      sessionMsMin: () => sessionMsMinOf(this.#members.size, settings.electionTimeoutMs),
       outbox,
       listener: this,
     })

@@ -1,6 +1,6 @@
 // @slow opens over 9,000 replicas
-// @release
 import t from 'tap'
+import { ReplicaHost } from '../../../src/replica/replica-host.ts'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
 import { keepBusy, startWithTopic, stopMs } from './stopping-cluster.ts'
 
@@ -8,7 +8,18 @@ t.test('a paced stop hands over 1,000 partitions as quickly as a few', (t) =>
   SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
     const { led } = await startWithTopic(cluster, 3100)
     await keepBusy(cluster, 1)
+    const steps = t.capture(
+      ReplicaHost.prototype,
+      'stepLiveness',
+      Reflect.get(ReplicaHost.prototype, 'stepLiveness'),
+    )
     const ms = await stopMs(cluster, 1)
+    const wakings = steps().filter(({ args: [{ type }] }) => type === 'sessionEnded').length
+    // A session of this size lasts two election timeouts, which take 400 ms here.
+    t.ok(
+      wakings <= 3 * Math.ceil(ms / 800),
+      `the three brokers have woken all their idle partitions ${wakings} times`,
+    )
     t.ok(led.length >= 1000 && ms < 6000, `${led.length} partitions in ${ms} ms`)
     t.same(cluster.eventsOf(1, 'leadership.kept'), [])
     const topics = await cluster.withClient((client) => client.admin().listTopics())
