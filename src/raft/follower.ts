@@ -74,7 +74,7 @@ export class Follower<Entries> implements Role<Entries> {
   get deadlineMs(): number {
     return this.#state.mayCampaign && !this.#isQuiescent ? this.#deadlineMs : Infinity
   }
-  /** This member has given the leader its own quiesce promise. */
+  /** The leader may rely on this member's own quiesce promise. */
   get hasQuiescePromise(): boolean {
     return this.#hasQuiescePromise
   }
@@ -120,14 +120,14 @@ export class Follower<Entries> implements Role<Entries> {
       case 'heartbeatRequest':
         this.#leaderHeard(from, nowMs)
         this.#advanceHighWatermark(message.highWatermark)
-        this.#receivePromise(message)
+        this.#receivePromise(from, message)
         this.#state.sendAfterHardState(from, {
           type: 'heartbeatReply',
           epoch: message.epoch,
           sentMs: message.sentMs,
           matched: this.#matched,
           durable: this.#durable(),
-          session: message.session === 0 ? 0 : this.#givePromise(from),
+          session: this.#isConfirmed(from, message.session) ? this.#givePromise(from) : 0,
         })
         break
       case 'commitNotification':
@@ -213,11 +213,17 @@ export class Follower<Entries> implements Role<Entries> {
   }
 
   /** Records the heartbeat's quiesce promise, or its absence, unless a newer heartbeat has already arrived. */
-  #receivePromise({ session, sentMs }: HeartbeatRequest): void {
+  #receivePromise(from: number, { session, sentMs }: HeartbeatRequest): void {
     if (sentMs < this.#promiseSentMs) return
     this.#promiseSentMs = sentMs
-    this.#session = session
-    this.#isQuiescent = session !== 0
+    this.#isQuiescent = this.#isConfirmed(from, session)
+    this.#session = this.#isQuiescent ? session : 0
+    // A leader that gives no promise relies on none. One whose promise is merely unconfirmed still may.
+    if (session === 0) this.#hasQuiescePromise = false
+  }
+
+  #isConfirmed(leader: number, session: number): boolean {
+    return session !== 0 && this.#state.liveness.keeps(leader, session)
   }
 
   /**

@@ -18,6 +18,9 @@
  * member that cannot keep its promise ends the session of its broker. When there is something to replicate,
  * the follower gets heartbeats of its own again.
  *
+ * A heartbeat without a promise withdraws the promises of both sides: the follower's when it arrives, and the leader's
+ * when the reply does. The end of a session wakes all quorums of a broker, so a transfer begins with such a heartbeat.
+ *
  * @source thesis 6.2 (check-quorum), 6.4 (ReadIndex); etcd issue 20418 (stale reads); CockroachDB,
  * replica_raft_quiesce.go; R-05, R-35
  */
@@ -44,8 +47,9 @@ export class Heartbeats<Entries> {
    * that the round answers. `sentMs` is when the round was sent, or Infinity if no round awaits replies.
    */
   #round = { readIndexId: -1, sentMs: Infinity }
-  /** Some follower was given a quiesce promise in the current session. */
-  #hasQuiescePromise = false
+  /** The followers that may rely on a quiesce promise of the current session, each with its newest `sentMs`. */
+  readonly #promised = new Map<number, number>()
+  #mayPromise = true
 
   constructor(state: State<Entries>, replication: Replication<Entries>, nowMs: number) {
     this.#state = state
@@ -55,7 +59,7 @@ export class Heartbeats<Entries> {
   }
 
   get hasQuiescePromise(): boolean {
-    return this.#hasQuiescePromise
+    return this.#promised.size > 0
   }
 
   /** When the next heartbeats are due; Infinity: all followers are quiescent. */
@@ -78,7 +82,9 @@ export class Heartbeats<Entries> {
     const lastRound = { sentMs: this.#sentMs, end: this.#sentEnd }
     // If this round skips a follower, the next one must still have time for a reply.
     const maySkip =
-      !this.#isConfirming && this.#dueMs - lastRound.sentMs < (2 / 3) * settings.electionTimeoutMs
+      this.#mayPromise &&
+      !this.#isConfirming &&
+      this.#dueMs - lastRound.sentMs < (2 / 3) * settings.electionTimeoutMs
     this.#sentMs = Math.max(nowMs, this.#sentMs + roundStepMs)
     this.#sentEnd = log.end
     const sentMs = this.#sentMs
@@ -95,19 +101,43 @@ export class Heartbeats<Entries> {
         nowMs - progress.contactMs >= settings.electionTimeoutMs && liveness.isUnreachable(peer, nowMs)
       progress.nextHeartbeatMs = isUnreachable ? nowMs + settings.electionTimeoutMs / 2 : -Infinity
       progress.sentHighWatermark = highWatermark
-      const session = isIdle ? liveness.sessionWith(peer) : 0
+      const session = isIdle && this.#mayPromise ? liveness.sessionWith(peer) : 0
       progress.heartbeatSent(sentMs, session !== 0)
-      if (session !== 0) this.#hasQuiescePromise = true
+      if (session !== 0) this.#promised.set(peer, sentMs)
       this.#state.send(peer, { type: 'heartbeatRequest', epoch, sentMs, highWatermark, session })
     }
   }
 
   /** Records the follower's contact and quiesce promise. `Replication` has already handled its log position. */
   onReply(from: number, { sentMs, session }: HeartbeatReply): void {
-    const { log, highWatermark } = this.#state
+    const { log, highWatermark, liveness } = this.#state
     const progress = this.#replication.progressOf(from)
     progress?.onHeartbeatReply(sentMs)
-    if (session !== 0 && progress?.isIdle(log.end, highWatermark) === true) progress.quiesce(sentMs)
+    if (sentMs > (this.#promised.get(from) ?? Infinity)) this.#promised.delete(from)
+    const hasPromise = session !== 0 && liveness.keeps(from, session)
+    if (hasPromise && progress?.isIdle(log.end, highWatermark) === true) progress.quiesce(sentMs)
+  }
+
+  /** Withdraws all quiesce promises, and gives none until `allowPromises`. */
+  withdrawPromises(nowMs: number): void {
+    this.#mayPromise = false
+    this.#unquiesceAll()
+    if (this.hasQuiescePromise) this.send(nowMs)
+  }
+
+  /** Whether a follower that is in contact has yet to confirm the withdrawal of a promise. */
+  awaitsWithdrawal(nowMs: number): boolean {
+    const { liveness, settings } = this.#state
+    return this.#replication.followers.some(
+      ({ id, contactMs }) =>
+        this.#promised.has(id) &&
+        nowMs - contactMs < settings.electionTimeoutMs &&
+        !liveness.isUnreachable(id, nowMs),
+    )
+  }
+
+  allowPromises(): void {
+    this.#mayPromise = true
   }
 
   peerSessionUp(peer: number): void {
@@ -121,7 +151,11 @@ export class Heartbeats<Entries> {
 
   /** Resumes heartbeats to all followers, because the quiesce promises have ended with this broker's session. */
   sessionEnded(): void {
-    this.#hasQuiescePromise = false
+    this.#promised.clear()
+    this.#unquiesceAll()
+  }
+
+  #unquiesceAll(): void {
     for (const progress of this.#replication.followers)
       progress.unquiesce(this.#state.liveness.contactMs(progress.id))
   }

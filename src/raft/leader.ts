@@ -241,6 +241,8 @@ export class Leader<Entries> implements Role<Entries> {
       return
     }
     if (this.#transfer !== null && nowMs >= this.#transfer.deadlineMs) this.#setTransfer(null)
+    // A follower that has not replied for a whole interval does not hold up the transfer.
+    this.#transfer?.proceed()
     this.#heartbeats.send(nowMs)
   }
 
@@ -279,6 +281,7 @@ export class Leader<Entries> implements Role<Entries> {
         this.#onAppendReply(from, message, nowMs)
         this.#heartbeats.onReply(from, message)
         this.#replication.resendLost(from, message, nowMs)
+        if (this.#transfer !== null && !this.#heartbeats.awaitsWithdrawal(nowMs)) this.#transfer.proceed()
         break
       case 'installReply':
         progress.chunkReceived(message.position, message.received, nowMs)
@@ -355,11 +358,13 @@ export class Leader<Entries> implements Role<Entries> {
     if (this.voterChange !== 'none') return
     if (this.#replication.progressOf(to) === undefined || !this.#state.membership.voters.includes(to)) return
     this.#setTransfer(new LeadershipTransfer(this.#state, this.#replication, to, nowMs))
-    this.#transfer?.advanced(to)
+    this.#heartbeats.withdrawPromises(nowMs)
+    if (!this.#heartbeats.awaitsWithdrawal(nowMs)) this.#transfer?.proceed()
   }
 
   #setTransfer(transfer: LeadershipTransfer<Entries> | null): void {
     this.#transfer = transfer
+    if (transfer === null) this.#heartbeats.allowPromises()
     this.#state.output.statusMayChange = true
   }
 

@@ -114,6 +114,8 @@ export interface RaftSettings {
 export interface PeerLiveness {
   /** The session in which a quiesce promise may be given to the peer; 0: none may. */
   sessionWith(peer: number): number
+  /** Whether the peer's broker heartbeats confirm a quiesce promise that it gave in `session`. */
+  keeps(peer: number, session: number): boolean
   /** The send time of the newest broker heartbeat that the peer has replied to. */
   contactMs(peer: number): number
   /**
@@ -126,6 +128,7 @@ export interface PeerLiveness {
 /** The liveness of a member without broker heartbeats: its quorum never quiesces. */
 export const noLiveness: PeerLiveness = {
   sessionWith: () => 0,
+  keeps: () => false,
   contactMs: () => -Infinity,
   isUnreachable: () => false,
 }

@@ -127,13 +127,6 @@ const earlyVotesMax = 10_000
  */
 const flushesPerTurnMax = 8
 
-/**
- * Waking a quorum costs its brokers about 0.1 ms of CPU time, so a millisecond for each replica keeps that share small. The
- * first hundred cost too little to delay anything, and the upper limit bounds how late a failure is detected.
- */
-const sessionMsMinOf = (replicas: number, electionTimeoutMs: number): number =>
-  Math.min(Math.max(0, replicas - 100), 2 * electionTimeoutMs)
-
 export class ReplicaHost implements MemberHost {
   readonly clock: Clock
   readonly syncs: SyncQueue
@@ -154,6 +147,7 @@ export class ReplicaHost implements MemberHost {
   /** Adapts the broker heartbeats to the core, which names members instead of brokers. */
   readonly #liveness: PeerLiveness = {
     sessionWith: (peer) => this.#brokerHeartbeats.sessionWith(brokerOf(peer)),
+    keeps: (peer, session) => this.#brokerHeartbeats.keeps(brokerOf(peer), session),
     contactMs: (peer) => this.#brokerHeartbeats.contactMs(brokerOf(peer)),
     isUnreachable: (peer, nowMs) =>
       this.#options.isConnected?.(brokerOf(peer)) === false ||
@@ -196,7 +190,6 @@ export class ReplicaHost implements MemberHost {
       random: world.random,
       everyMs: settings.heartbeatMs,
       silenceMs: settings.electionTimeoutMs / 2,
-      sessionMsMin: () => sessionMsMinOf(this.#members.size, settings.electionTimeoutMs),
       outbox,
       listener: this,
     })
@@ -299,7 +292,7 @@ export class ReplicaHost implements MemberHost {
     // All messages of one event-loop turn share one clock read. If no replica has pending work (`#dirty` is empty),
     // this message is the first of its turn.
     if (this.#dirty.length === 0 || this.#receivedMs < 0) this.#receivedMs = this.nowMs()
-    member.receive(memberOf(from, fromIncarnation), this.#withValidSession(from, message), this.#receivedMs)
+    member.receive(memberOf(from, fromIncarnation), message, this.#receivedMs)
     return true
   }
 
@@ -320,13 +313,6 @@ export class ReplicaHost implements MemberHost {
     this.#options.outbox.send(to, [
       { replica, fromIncarnation: toIncarnation, toIncarnation: fromIncarnation, message },
     ])
-  }
-
-  /** Removes the quiesce promise from `message` unless the sender's broker heartbeats confirm its session. */
-  #withValidSession(from: number, message: Message<LogEntries>): Message<LogEntries> {
-    if (message.type !== 'heartbeatRequest' && message.type !== 'heartbeatReply') return message
-    if (message.session === 0 || this.#brokerHeartbeats.keeps(from, message.session)) return message
-    return { ...message, session: 0 }
   }
 
   /** The connection to a peer broke: messages to it may be lost. */

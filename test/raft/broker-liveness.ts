@@ -11,6 +11,9 @@ interface QuiescePromise {
   readonly session: number
   readonly epoch: number
   readonly role: 'leader' | 'follower'
+  readonly peer: number
+  /** The send time of the heartbeat that had the promise, or whose reply had it. */
+  readonly sentMs: number
 }
 
 /**
@@ -19,7 +22,7 @@ interface QuiescePromise {
  */
 export class BrokerLiveness {
   readonly liveness: BrokerHeartbeats
-  readonly #promises: QuiescePromise[] = []
+  #promises: QuiescePromise[] = []
   #session = 0
   #isSessionEnding = false
   #member: Member | null = null
@@ -77,21 +80,23 @@ export class BrokerLiveness {
   }
 
   /** Remembers the quiesce promise in a message, if it has one. */
-  messageSent(message: TestMessage): void {
+  messageSent(peer: number, message: TestMessage): void {
     if ((message.type !== 'heartbeatRequest' && message.type !== 'heartbeatReply') || message.session === 0)
       return
-    const { epoch, session } = message
+    const { epoch, session, sentMs } = message
     const role = message.type === 'heartbeatRequest' ? 'leader' : 'follower'
     this.quiescePromises++
-    if (!this.#promises.some((one) => one.epoch === epoch && one.role === role && one.session === session)) {
-      this.#promises.push({ session, epoch, role })
-    }
+    this.#promises.push({ session, epoch, role, peer, sentMs })
   }
 
-  /** Removes a quiesce promise whose session is not up, as `ReplicaHost` does. */
-  withValidPromise(from: number, message: TestMessage): TestMessage {
-    if (message.type !== 'heartbeatRequest' && message.type !== 'heartbeatReply') return message
-    return this.liveness.keeps(from, message.session) ? message : { ...message, session: 0 }
+  /** Forgets the promises that a later heartbeat has replaced or withdrawn. */
+  messageReceived(peer: number, message: TestMessage): void {
+    const supersedes =
+      message.type === 'heartbeatReply' || (message.type === 'heartbeatRequest' && message.session === 0)
+    if (!supersedes) return
+    this.#promises = this.#promises.filter(
+      (one) => one.peer !== peer || one.epoch !== message.epoch || one.sentMs >= message.sentMs,
+    )
   }
 
   /** Checks all promises that were given in the current session. */

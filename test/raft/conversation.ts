@@ -317,6 +317,7 @@ export class Conversation {
             const sessions = this.#sessions.get(id)
             return sessions?.up.has(peer) === true ? sessions.session : 0
           },
+          keeps: () => true,
           contactMs: () => this.#nowMs,
           isUnreachable: () => false,
         },

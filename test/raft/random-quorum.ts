@@ -200,7 +200,7 @@ export class RandomQuorum {
   #post(from: number, envelopes: readonly { to: number; message: MessageInFlight['message'] }[]): void {
     const random = this.#random
     for (const { to, message } of envelopes) {
-      this.#liveness.get(from)?.messageSent(message)
+      this.#liveness.get(from)?.messageSent(to, message)
       if (this.#cut.has(`${from}->${to}`) || (!this.#isCalm && random.chance(this.#faults.loss))) continue
       const copies = !this.#isCalm && random.chance(this.#faults.repeat) ? 2 : 1
       for (let copy = 0; copy < copies; copy++) {
@@ -236,7 +236,8 @@ export class RandomQuorum {
       const [{ from, to, message }] = due.splice(at, 1) as [MessageInFlight]
       const member = this.#members.get(to)
       if (member === undefined || this.#cut.has(`${from}->${to}`)) continue
-      member.receive(from, this.#liveness.get(to)?.withValidPromise(from, message) ?? message, this.#nowMs)
+      this.#liveness.get(to)?.messageReceived(from, message)
+      member.receive(from, message, this.#nowMs)
       // Else further messages arrive in the same turn.
       if (this.#random.chance(0.7)) this.#work(to, member)
     }

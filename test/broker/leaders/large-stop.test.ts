@@ -15,11 +15,7 @@ t.test('a paced stop hands over 1,000 partitions as quickly as a few', (t) =>
     )
     const ms = await stopMs(cluster, 1)
     const wakings = steps().filter(({ args: [{ type }] }) => type === 'sessionEnded').length
-    // A session of this size lasts two election timeouts, which take 400 ms here.
-    t.ok(
-      wakings <= 3 * Math.ceil(ms / 800),
-      `the three brokers have woken all their idle partitions ${wakings} times`,
-    )
+    t.equal(wakings, 0, 'no broker has woken all its idle partitions')
     t.ok(led.length >= 1000 && ms < 6000, `${led.length} partitions in ${ms} ms`)
     t.same(cluster.eventsOf(1, 'leadership.kept'), [])
     const topics = await cluster.withClient((client) => client.admin().listTopics())
