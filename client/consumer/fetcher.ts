@@ -5,6 +5,7 @@
  */
 
 import { messageOf } from '../../src/base/errors.ts'
+import { OffsetForLeaderEpoch } from '../../src/protocol/apis/offset-for-leader-epoch.ts'
 import type { CancellationScope } from '../base/cancellation-scope.ts'
 import { channels } from '../base/diagnostics.ts'
 import { asKafkaError, KafkaError, NoOffset, readError, refused } from '../base/errors.ts'
@@ -157,6 +158,7 @@ export class Fetcher {
     const byBroker = new Map<number, PartitionReader[]>()
     const fullAt = new Map<number, number>()
     const followed = new Set<PartitionReader>()
+    const hurried = new Set<number>()
     let retryAt = Infinity
     for (const reader of this.#readersInTurn()) {
       if (!wantsFetch(reader)) continue
@@ -171,7 +173,12 @@ export class Fetcher {
         continue
       }
       const nodeId = this.#readReplicas.choose(reader, known.leaderEpoch, now) ?? known.leader
-      if (this.#fetchingFrom.has(nodeId)) continue
+      const hasMoved = reader.sourceId >= 0 && reader.sourceId !== nodeId
+      reader.sourceId = nodeId
+      if (this.#fetchingFrom.has(nodeId)) {
+        if (hasMoved) hurried.add(nodeId)
+        continue
+      }
       if (!this.#budget.hasSpaceFor(reader)) {
         fullAt.set(nodeId, Math.max(fullAt.get(nodeId) ?? -Infinity, reader.fetchedAt))
         continue
@@ -184,7 +191,20 @@ export class Fetcher {
       this.#lastFetchAt = now
       void this.#fetch(nodeId, readers, followed, limits)
     }
+    // The fetch that is under way reports a failure of the connection.
+    for (const nodeId of hurried) this.#hurry(nodeId).catch(() => {})
     this.#task.runAt(retryAt)
+  }
+
+  /**
+   * Ends the wait of the fetch that is under way, so that the next one can include a partition that has moved to its
+   * broker. lograft does that when this request arrives on the same connection. Kafka only responds to it afterwards.
+   */
+  async #hurry(nodeId: number): Promise<void> {
+    const { brokers, settings } = this.#cluster
+    const connection = await brokers.connection(nodeId, this.#purpose)
+    const timeoutMs = this.#settings.fetchWaitMs + settings.requestTimeoutMs
+    await connection.request(OffsetForLeaderEpoch, { topics: [] }, timeoutMs)
   }
 
   #readersInTurn(): readonly PartitionReader[] {

@@ -113,6 +113,8 @@ export class PartitionReader {
   lastEpoch = -1
   /** The leader epoch for which the position was last checked for truncation. */
   checkedEpoch = -1
+  /** The broker that was last chosen to serve the partition. */
+  sourceId = -1
   /**
    * The leader epochs that belong to `delivered` and `processed`. They are committed with the offset, so that
    * truncation is detected after a restart as well.

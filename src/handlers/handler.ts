@@ -26,6 +26,8 @@ export interface ApiHandler {
    * it needs for longer.
    */
   readonly releasesFrame: boolean
+  /** Whether the request's arrival ends the wait of a fetch ahead of it; see `Purgatory.hurry`. */
+  readonly hurriesFetch?: boolean | undefined
   /**
    * Builds the error response for a request that is too large to decode (`entryLimitsOf`). If unset, the connection is
    * closed instead.
@@ -45,6 +47,7 @@ export function handler<A extends AnyApi>(
   options: {
     isPipelined?: boolean
     releasesFrame?: boolean
+    hurriesFetch?: boolean
     refuse?: (error: ErrorFields) => ResponseInput<A>
     /** Whether the handler holds rows that grow with the broker's state while it awaits something (`buildWide`). */
     isWide?: boolean | ((request: RequestOf<A>, context: RequestContext) => boolean)
@@ -60,6 +63,7 @@ export function handler<A extends AnyApi>(
     api,
     isPipelined: options.isPipelined ?? false,
     releasesFrame: options.releasesFrame ?? false,
+    hurriesFetch: options.hurriesFetch,
     refuse: options.refuse,
     handle(request: RequestOf<A>, context) {
       if (guard === null || !hasPermissions(context)) return handleAllowed(request, context)

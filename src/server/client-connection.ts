@@ -15,6 +15,7 @@ import { Malformed, sizeOf } from '../base/bytes.ts'
 import { Faulted, isError, messageOf, Refused } from '../base/errors.ts'
 import { type BrokerEvent, brokerEvent, type EventLevel, type EventName } from '../base/event.ts'
 import type { RequestOrigin } from '../base/request-origin.ts'
+import type { Purgatory } from '../broker/partitions/purgatory.ts'
 import type { Listener } from '../config/listeners.ts'
 import { ProduceOrder, type ProducerConnection } from '../handlers/produce-order.ts'
 import { type MemoryShortage, unknownSoftware } from '../handlers/request-context.ts'
@@ -51,6 +52,7 @@ export interface ListenerContext extends SessionContext {
   readonly spool: Spool
   readonly pipelined: PipelinedCount
   readonly loopBudget: LoopBudget
+  readonly purgatory: Pick<Purgatory, 'hurry'>
   report(event: BrokerEvent): void
   onClosed(connection: ClientConnection): void
 }
@@ -341,7 +343,10 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
 
   #decodeNext(): NextRequest | null {
     const frame = this.#incoming.next()
-    return frame === null ? null : { frame, route: this.#dispatch.route(frame) }
+    if (frame === null) return null
+    const route = this.#dispatch.route(frame)
+    if (route.handler.hurriesFetch === true) this.#listener.purgatory.hurry(this.id)
+    return { frame, route }
   }
 
   /** Whether the request may be decoded now. If not, the connection waits in line and is notified. */

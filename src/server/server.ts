@@ -139,6 +139,7 @@ export class Server {
       readLines: readLinesOf(broker.loopBudget),
       pipelined: { count: 0 },
       loopBudget: broker.loopBudget,
+      purgatory: broker.purgatory,
       report: (event) => events.reportLimited('', event),
       onClosed: (connection) => this.#closed(connection),
     }

@@ -27,6 +27,8 @@ export class Purgatory {
   readonly #limits: Pick<Knobs, 'fetchesWokenMax'>
   /** The waiting fetches, by connection. */
   readonly #parked = new Map<string, Set<ParkedFetch>>()
+  /** The connections whose next fetch does not wait; see `hurry`. */
+  readonly #hurried = new Set<string>()
   #size = 0
   #isClosed = false
   /** Fetches that are due, and are deferred to a later turn of the event loop. */
@@ -48,7 +50,7 @@ export class Purgatory {
 
   /** Parks a fetch until it is due. Resolves with 'timeout' at once when the purgatory is closed. */
   park(fetch: DelayedFetch): Promise<WakeReason> {
-    if (this.#isClosed) return Promise.resolve('timeout')
+    if (this.#isClosed || this.#hurried.delete(fetch.connection)) return Promise.resolve('timeout')
     return new Promise((resolve) => {
       const parked = new ParkedFetch(fetch, this, this.#clock, resolve)
       const others = this.#parked.get(fetch.connection)
@@ -58,8 +60,20 @@ export class Purgatory {
     })
   }
 
+  /**
+   * Ends the wait of a consumer that has another partition to fetch here, and can add it only to its next request. That
+   * one does not wait either, because the consumer may send it before the partition is ready to be added.
+   */
+  hurry(connection: string): void {
+    const waiting = this.#parked.get(connection)
+    if (waiting === undefined) return
+    this.#hurried.add(connection)
+    for (const parked of waiting) parked.wake('timeout')
+  }
+
   /** Ends the waits of a connection that is closed. */
   abandon(connection: string): void {
+    this.#hurried.delete(connection)
     for (const parked of this.#parked.get(connection) ?? []) parked.wake('abandoned')
   }
 

@@ -25,4 +25,6 @@ export const offsetForLeaderEpochHandler = handler(
       }),
     })),
   }),
+  // A consumer sends this request when a partition has moved to this broker.
+  { hurriesFetch: true },
 )
