@@ -1,6 +1,6 @@
 import * as batch from './batch.ts'
 import { type Codec, codecId, compress, expand } from './codecs.ts'
-import { ReusedBuffer } from './scratch.ts'
+import { type Allocate, ReusedBuffer } from './scratch.ts'
 
 export interface Compression {
   readonly codec: Codec
@@ -21,9 +21,16 @@ export function recompress(bytes: Buffer, compression: Compression, expandedByte
 const compressed = new ReusedBuffer()
 
 /** A new batch with the header at the start of `header` and these uncompressed records. */
-export function withRecords(header: Buffer, records: Buffer, { codec, level }: Compression): Buffer {
+export function withRecords(
+  header: Buffer,
+  records: Buffer,
+  { codec, level }: Compression,
+  allocate: Allocate = Buffer.allocUnsafe,
+): Buffer {
   const payload = compress(codec, records, level, (size) => compressed.take(size))
-  const bytes = Buffer.concat([header.subarray(0, batch.batchHeaderSize), payload])
+  const bytes = allocate(batch.batchHeaderSize + payload.length)
+  header.copy(bytes, 0, 0, batch.batchHeaderSize)
+  payload.copy(bytes, batch.batchHeaderSize)
   const attributes = batch.attributes(header, 0) & ~batch.attributeBits.codec
   bytes.writeInt32BE(bytes.length - batch.batchOverhead, 8)
   bytes.writeInt16BE(attributes | codecId(codec), 21)

@@ -2,6 +2,7 @@
  * Decompresses and compresses batches. Large ones go to the broker's worker thread, because gzip and zstd take 20 to 50
  * ms for each megabyte of JSON.
  */
+import { type BufferPool, releaseAll } from '../../base/buffer-pool.ts'
 import { Refused } from '../../base/errors.ts'
 import * as batch from '../../records/batch.ts'
 import { type Codec, expand, expandProduced } from '../../records/codecs.ts'
@@ -24,10 +25,14 @@ const uncompressed: Compression = { codec: 'none', level: undefined }
 export class BatchCompression {
   readonly #thread: NonNullable<CompactionOptions['thread']> | null
   readonly #expandedBytesMax: number
+  readonly #buffers: BufferPool
   readonly #records = new ReusedBuffer()
+  /** The pooled memory of the batches since `releaseBatches`. New buffers would cause full garbage collections. */
+  readonly #batches: Buffer[] = []
 
   /** @param thread null: everything runs on the event loop, as the simulation requires */
-  constructor(thread: CompactionOptions['thread'] | null, expandedBytesMax: number) {
+  constructor(thread: CompactionOptions['thread'] | null, expandedBytesMax: number, buffers: BufferPool) {
+    this.#buffers = buffers
     this.#thread = thread ?? null
     this.#expandedBytesMax = expandedBytesMax
   }
@@ -64,7 +69,10 @@ export class BatchCompression {
     }
   }
 
-  /** Returns a new batch of these uncompressed records, in the codec of `header`. @throws Refused if they are too large */
+  /**
+   * Returns a new batch of these uncompressed records, in the codec of `header`. It is valid until `releaseBatches`.
+   * @throws Refused if the records are too large
+   */
   async batchOf(header: Buffer, records: Buffer): Promise<Buffer> {
     const codec = batch.codecOf(header, 0)
     if (codec !== 'none' && records.length > this.#expandedBytesMax)
@@ -74,7 +82,17 @@ export class BatchCompression {
     const found = isSmall
       ? null
       : await this.#byThread(withRecords(header, records, uncompressed), compression)
-    return found ?? withRecords(header, records, compression)
+    return found ?? withRecords(header, records, compression, this.#allocate)
+  }
+
+  releaseBatches(): void {
+    releaseAll(this.#batches.splice(0))
+  }
+
+  readonly #allocate = (size: number): Buffer => {
+    const bytes = this.#buffers.take(size)
+    this.#batches.push(bytes)
+    return bytes
   }
 
   /** Recompresses the batch on the worker thread. Returns null if there is no thread. */

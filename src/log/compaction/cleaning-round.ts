@@ -64,7 +64,11 @@ export class CleaningRound {
     this.#range = range
     this.#offsets = new OffsetMap(hash, range, options.keyMapBytesMax)
     options.onKeyMap?.(this.#offsets.bytes)
-    this.#compression = new BatchCompression(options.thread, options.settings().expandedBytesMax)
+    this.#compression = new BatchCompression(
+      options.thread,
+      options.settings().expandedBytesMax,
+      options.buffers,
+    )
     this.#stopped = new Promise((resolve) => {
       this.stop = () => {
         this.#isStopped = true
@@ -186,6 +190,7 @@ export class CleaningRound {
           await cleaner.add(chunk)
           fits &&= await this.#write(cleaned, source, bytesMax)
           if (!fits) cleaned.dropPending()
+          this.#compression.releaseBatches()
           await this.#pause(chunk)
         }
       }
