@@ -62,7 +62,7 @@ export const parts: readonly Part[] = [
   { name: 'three-commits', minutes: 5, steps: [{ benchmark: 'everyday', scenarios: ['commits'] }] },
   {
     name: 'maintenance',
-    minutes: 12,
+    minutes: 18,
     steps: [{ benchmark: 'production', scenarios: ['day', 'day-compaction', 'day-restart'] }],
   },
   { name: 'silence', minutes: 2, steps: [{ benchmark: 'failover', scenarios: ['silent'], rounds: 3 }] },

@@ -14,6 +14,8 @@ export interface WarmUpTurns {
   readonly max: number
   /** V8's compiler shares its threads with the garbage collector, so it cannot be metered. */
   readonly withoutJvm: number
+  /** For turns that leave the brokers cold anyway. The contestants share their client, so one of them warms it. */
+  readonly warmsOnlyClient?: boolean
 }
 
 /** Repeats the turn until the compiler is quiet, and returns its shares. */
@@ -36,7 +38,8 @@ export async function warmUpAll<C extends Contestant>(
   turns: WarmUpTurns,
   turn: (contestant: C) => Promise<Sample>,
 ): Promise<void> {
-  for (const one of contestants.toSorted((a, b) => Number(b.name === 'Kafka') - Number(a.name === 'Kafka'))) {
+  const warmed = turns.warmsOnlyClient === true ? contestants.slice(0, 1) : contestants
+  for (const one of warmed.toSorted((a, b) => Number(b.name === 'Kafka') - Number(a.name === 'Kafka'))) {
     const max = one.name === syncingKafka ? Math.min(turns.max, syncingTurnsMax) : turns.max
     const percents = await warmUp({ ...turns, max }, () => turn(one))
     if (percents.length > 0)

@@ -36,6 +36,7 @@ const partitions = 12
 /** Compilers count calls, so a higher rate shortens the warm-up. */
 const warmUpRecordsPerSecond = 1000
 const usualTurnSeconds = 10
+const settleMs = 5000
 const changelogRecords = 1_000_000
 const neverSync = '9223372036854775807'
 
@@ -97,8 +98,10 @@ async function duringRestarts(day: Day, event: () => Promise<void>) {
   return sample
 }
 
-function rollingRestart(day: Day): Promise<Sample> {
-  return duringRestarts(day, async () => {
+async function rollingRestart(day: Day): Promise<Sample> {
+  // The previous turn has left the brokers cold, and the clients without their connections.
+  if (!day.options.quick) await during(day, () => sleep(settleMs))
+  return await duringRestarts(day, async () => {
     for (const id of brokerIds) {
       await day.cluster.stop(id)
       await day.cluster.start(id)
@@ -187,7 +190,10 @@ export const threeBrokerWorkloads: readonly Workload[] = [
     warmUpTurns: { max: 24, withoutJvm: 7 },
     targets: [cpuAim('CPU µs/record')],
   },
-  row('day-compaction', "a service's day, during a compaction", compaction, compaction),
+  {
+    ...row('day-compaction', "a service's day, during a compaction", compaction, compaction),
+    rounds: 3,
+  },
   {
     ...row('replaced', 'a replaced broker, 5 GB', replacement),
     targets: [{ kind: 'aim', metric: 'MB/s', ratio: 1 }, cpuAim('CPU s')],
@@ -196,5 +202,10 @@ export const threeBrokerWorkloads: readonly Workload[] = [
       return { 'MB/s': bytes / 1e6 / seconds }
     },
   },
-  row('day-restart', "a service's day, during a rolling restart", rollingRestart),
+  {
+    // In its first restarts, the clients' JVM compiles its code for logins and retries, which takes one of the two cores.
+    ...row('day-restart', "a service's day, during a rolling restart", rollingRestart, rollingRestart),
+    rounds: 3,
+    warmUpTurns: { max: 3, withoutJvm: 3, warmsOnlyClient: true },
+  },
 ]
