@@ -89,7 +89,7 @@ export const eventCatalog = {
     'broker.degraded': ['warn', 'The broker leads only what no other can. `cause` is `cpu`, `disk`, `link` or `operator`.', 'Check that resource. The broker returns by itself when it is well.'],
     'broker.degraded.ended': ['info', 'The broker is no longer degraded.'],
     'leadership.balanced': ['info', 'Leadership is being transferred to preferred leaders.'],
-    'leadership.kept': ['info', 'The broker is stopping, and could not transfer some partitions because no other replica is in sync.'],
+    'leadership.kept': ['info', 'The broker is stopping, and could not transfer some partitions, because no other replica is in sync or its time has run out.'],
     'balancer.move': ['info', 'The [balancer](../operations.md#the-balancer) has started or withdrawn a move. The message gives the reason.'],
     'balancer.state': ['info', 'The balancer has nothing left to do, or waits for a broker or an operator.'],
     'balancer.blocked': ['warn', 'The balancer cannot replace or add replicas or relieve a disk, or has paused because many hosts are down.', 'Follow the message; `lograft cluster balancer` shows the brokers.'],

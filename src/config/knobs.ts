@@ -74,7 +74,7 @@ export const defaultKnobs = {
   appendsInFlightMax: 64,
 
   /** The longest time over which a stopping broker with active clients spreads its transfers; 0 does not pace a stop. */
-  stopSpreadMs: 2500,
+  stopSpreadMs: 3000,
 
   /** How long a connection to another broker may take until both sides have identified themselves. */
   peerConnectTimeoutMs: 3000,

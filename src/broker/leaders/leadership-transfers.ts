@@ -40,7 +40,7 @@ const pollMs = 10
  */
 const repeatMs = 3000
 /** The longest pause between the transfers of a stop, which is enough for the clients of one partition to move. */
-const stopGapMsMax = 200
+const stopGapMsMax = 400
 /** How long a stopping broker still tells clients the new leaders after its last transfer. */
 const redirectMs = 500
 
@@ -154,7 +154,12 @@ export class LeadershipTransfers {
     const waitUntil = (endMs: number, isDone: () => boolean) =>
       this.#scope.retry(pollMs, () => clock.monotonic() >= endMs || isDone())
     const isPending = ({ isReady, handOver }: Replica): boolean => isReady && handOver.review() !== null
-    const isHandedOver = (): boolean => !this.#replicas().some(isPending)
+    let pending: Replica | undefined
+    // A search of thousands of replicas at each poll would take the time that their transfers need.
+    const isHandedOver = (): boolean => {
+      if (pending === undefined || !isPending(pending)) pending = this.#replicas().findLast(isPending)
+      return pending === undefined
+    }
     const spreadMs = Math.min(settings.knobs.stopSpreadMs, timeoutMs / 2)
     const led = this.#led()
     const isPaced = spreadMs > 0 && led.length > 0 && hasActiveClients()
@@ -174,11 +179,14 @@ export class LeadershipTransfers {
     }
     const kept = this.#led().length
     if (kept === 0) return
+    const reason = isHandedOver()
+      ? 'no other running broker has an in-sync replica'
+      : 'their transfers did not fit into controlled.shutdown.timeout.ms'
     this.#options.onEvent({
       level: 'info',
       event: 'leadership.kept',
       message:
-        `this broker is stopping while it still leads ${kept} partitions, because no other running broker has an in-sync replica: ` +
+        `this broker is stopping while it still leads ${kept} partitions, because ${reason}: ` +
         'clients cannot use them until a new leader is elected',
     })
   }

@@ -20,10 +20,21 @@ t.test('with active clients, the transfers are spread over time', (t) =>
     const before = transfers()
     const stopped = stopMs(cluster, 1)
     await cluster.pass(900)
-    t.equal(transfers() - before, 5, 'one in 200 ms')
+    t.equal(transfers() - before, 4, 'they take 3 s together')
     const ms = await stopped
-    t.ok(ms > 2000 && ms < 3200, `${led.length} partitions in ${ms} ms`)
+    t.ok(ms > 2500 && ms < 3700, `${led.length} partitions in ${ms} ms`)
     t.same(cluster.eventsOf(1, 'leadership.kept'), [])
+  }),
+)
+
+t.test('a stop that runs out of time says so', (t) =>
+  SimulatedCluster.run({ brokers: 3, settings: { 'controlled.shutdown.timeout.ms': 1 } }, async (cluster) => {
+    await startWithTopic(cluster, 150)
+    await cluster.stop(1)
+    t.match(
+      cluster.eventsOf(1, 'leadership.kept').at(0)?.message,
+      /did not fit into controlled.shutdown.timeout.ms/,
+    )
   }),
 )
 
