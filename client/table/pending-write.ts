@@ -1,5 +1,5 @@
 import { onAbort } from '../base/abort.ts'
-import { Aborted, type KafkaError, OutcomeUnknown, TimedOut } from '../base/errors.ts'
+import { Aborted, asKafkaError, type KafkaError, OutcomeUnknown, TimedOut } from '../base/errors.ts'
 import type { Awaitable } from '../base/is-promise.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { NotWritten } from './table-errors.ts'
@@ -20,6 +20,8 @@ export class PendingWrite {
   readonly result: Promise<StateText>
   /** Removes the write from its partition's queue. */
   dequeue = (): void => {}
+  /** If set, the result is reported only after this has resolved. The call's timeout and signal still apply. */
+  confirm: (() => Promise<void>) | null = null
   #resolve = (_: StateText): void => {}
   #reject = (_: unknown): void => {}
   readonly #release: () => void
@@ -63,8 +65,15 @@ export class PendingWrite {
   }
 
   resolve(text: StateText): void {
-    this.#release()
-    this.#resolve(text)
+    const report = (): void => {
+      this.#release()
+      this.#resolve(text)
+    }
+    if (this.confirm === null || this.stage === 'settled') report()
+    else {
+      this.dequeue()
+      this.confirm().then(report, (error: unknown) => this.interrupt(asKafkaError(error)))
+    }
   }
 
   reject(error: unknown): void {

@@ -312,12 +312,34 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
 
   #route(call: PendingWrite, key: EncodedKey): void {
     try {
-      const bytes = this.#parts.reader.storedBytesOf(key.id) ?? key.bytes
+      const stored = this.#parts.reader.storedBytesOf(key.id)
+      const bytes = stored ?? key.bytes
       void this.#parts.reader.encodings?.check(key.bytes, bytes)
-      this.#writers[this.model.partitionOf(bytes, this.#writers.length)]?.add(call, { id: key.id, bytes })
+      const partition = this.model.partitionOf(bytes, this.#writers.length)
+      const mayBeElsewhere = stored === undefined && !this.model.hasStringKeys && this.#writers.length > 1
+      if (mayBeElsewhere && call.write.isConditional)
+        call.confirm = () => this.#confirmNewKey(key.id, partition)
+      this.#writers[partition]?.add(call, { id: key.id, bytes })
     } catch (error) {
       call.reject(error)
     }
+  }
+
+  /**
+   * A writer that encodes a new key differently can create it in another partition, where no conflict shows. Each writer
+   * reads all partitions after its own write, so at least one of two sees the other, and does not report success.
+   */
+  async #confirmNewKey(id: string, partition: number): Promise<void> {
+    const { reader, topic } = this.#parts
+    await this.#sharedRefresh()
+    const doubt = reader.doubtOf(id)
+    if (doubt !== undefined) throw new KeyFailed(topic.name, doubt.why, doubt.advice)
+    if (reader.find(id) !== undefined && reader.states[partition]?.entries.has(id) !== true)
+      throw new KafkaError(
+        'OFFSET_CONFLICT',
+        `table ${topic.name}: a writer that encodes keys differently has just created the key in another partition`,
+        { retriable: true },
+      )
   }
 
   /** Repeats a task until the table ends. The pauses vary, so that instances do not save the same snapshot at once. */

@@ -73,6 +73,48 @@ test(
   http,
 )
 
+for (const isolateKeys of [true, false])
+  test(
+    `writers that race for a new key in two partitions do not both succeed, with isolateKeys ${isolateKeys}`,
+    async (t, stage) => {
+      const options = { isolateKeys, partitionOf: (key: Buffer) => key.readInt32BE(1) - 1 }
+      const tables = [await open(stage, {}, options), await open(stage, withDoc, options)]
+      const outcomes = await Promise.allSettled(tables.map((table) => table.update({ id: 'a' }, claim)))
+      t.equal((await stage.cluster.records(topic)).length, 2)
+      const errors = outcomes.flatMap((one) => (one.status === 'rejected' ? [one.reason] : []))
+      t.not(errors.length, 0)
+      for (const error of errors)
+        t.match(error, { mayHaveSucceeded: true, message: /has records in partitions/ })
+    },
+    http,
+  )
+
+test('an instance that lags decides nothing on a key that it seeks in the wrong partition', async (t, {
+  client,
+  connect,
+  cluster,
+}) => {
+  const far = await connect('far')
+    .typed({ [topic]: { key: json(), value: json() } })
+    .table(topic, { partitions: 2, partitionOf: (key) => key.length - 1 })
+  cluster.faults.delayResponses({ api: 'Fetch', clientId: 'far', ms: 1_000 })
+  const send = (key: string) => client.producer().send({ topic, partition: 1, key, value: '5' })
+  await send(' 0')
+  await far.refresh()
+  await send(' 1')
+  const read = () => far.update(1, () => undefined)
+  await t.rejects(read(), { code: 'OFFSET_CONFLICT', retriable: true, mayHaveSucceeded: false })
+  t.equal(await read(), 5)
+})
+
+test('an update of a new key is complete when the table closes', async (t, { client }) => {
+  const table = await client
+    .typed({ [topic]: { key: json(), value: json() } })
+    .table(topic, { partitions: 2 })
+  const [value] = await Promise.all([table.update(1, () => 5), table.close()])
+  t.equal(value, 5)
+})
+
 test('no snapshot replaces the events of a key in two partitions, so they can be merged', async (t, {
   client,
 }) => {
