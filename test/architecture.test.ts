@@ -74,6 +74,7 @@ const nativeAllowed: { readonly [file: string]: readonly string[] } = {
   'src/server/spool-cipher.ts': ['node:crypto'],
   'src/records/gzip.ts': ['node:zlib'],
   'src/records/zstd.ts': ['node:zlib'],
+  'client/base/stripped-property.ts': ['node:util'],
   'client/registry/later-fields.ts': ['node:util'],
   'client/table/snapshot-content.ts': ['node:string_decoder'],
   'client/table/table-model.ts': ['node:util'],

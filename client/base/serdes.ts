@@ -115,14 +115,14 @@ export function json<T>(
       const text = toJsonText(value, exactIntegers)
       if (parse === undefined) return Buffer.from(text)
       const onStripped = context?.isLookup === true ? undefined : refuseStripped
-      const checked = runCheck(parse, fromText(text), onStripped)
+      const checked = runCheck(parse, () => fromText(text), onStripped)
       return isPromise(checked) ? checked.then(() => Buffer.from(text)) : Buffer.from(text)
     },
     deserialize(encoded, context?: SerdeContext & { readonly [strippedSlot]?: StrippedSlot }) {
-      const value = fromText(requireText(encoded))
-      if (parse === undefined) return value as T
+      const text = requireText(encoded)
+      if (parse === undefined) return fromText(text) as T
       const slot = context?.[strippedSlot]
-      return runCheck(parse, value, slot && ((stripped) => Object.assign(slot, { stripped })))
+      return runCheck(parse, () => fromText(text), slot && ((stripped) => Object.assign(slot, { stripped })))
     },
   }
   if (exactIntegers && parse === undefined) setKind(serde, 'plain-exact-json')
@@ -132,12 +132,13 @@ export function json<T>(
 /** Returns the check's output. @param onStripped gets the path of a property that the check has stripped */
 function runCheck<T>(
   check: (value: unknown) => T | Promise<T>,
-  input: unknown,
+  newInput: () => unknown,
   onStripped: ((path: string) => void) | undefined,
 ): T | Promise<T> {
+  const input = newInput()
   if (onStripped === undefined) return check(input)
   return andThen(check(input), (output) =>
-    andThen(findStripped(input, output, check), (path) => {
+    andThen(findStripped({ check, newInput, output }, input), (path) => {
       if (path !== null) onStripped(path)
       return output
     }),

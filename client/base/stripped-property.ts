@@ -2,7 +2,8 @@
  * Finds a property that a validator strips. Writing it would publish what no declared type has, and updating a value
  * that was read without it would erase it.
  */
-import { type Awaitable, isPromise } from './is-promise.ts'
+import { isDeepStrictEqual } from 'node:util'
+import { type Awaitable, andThen, isPromise } from './is-promise.ts'
 
 /** A table passes a `StrippedSlot` under this symbol in the serde's context. Every copy of the client knows it. */
 export const strippedSlot = Symbol.for('lograft.strippedSlot')
@@ -14,57 +15,130 @@ export interface StrippedSlot {
 
 type Container = Record<string, unknown>
 
+/** The names and indexes that lead to a property. */
+type Path = readonly string[]
+
+export interface CheckedValue {
+  readonly check: (value: unknown) => unknown
+  /** Parses the value's JSON again, because a check may edit its input. */
+  readonly newInput: () => unknown
+  /** What `check` has returned. */
+  readonly output: unknown
+}
+
+/** Yields inputs for the check, and gets each one's output, or `refused`. */
+type Search = Generator<unknown, Path | undefined, unknown>
+
+const refused = Symbol('refused')
+/** A name and a value that no check knows. */
+const probe = 'lograft.probe'
+/** Each probed property costs up to two runs of the check. */
+const probedMax = 100
+
 /**
- * Returns the path of a property that the check neither returns nor reads, or null. A transform reads what it renames, so
- * the check runs a second time, under observation, if its output lacks a property.
- * @param output what `check` has returned for `input`
- * @param input parsed JSON, which is unusable afterwards
+ * Returns the path of a property that the check neither returns nor uses, or null. A transform uses what it renames, so
+ * the check runs again if its output lacks a property.
+ * @param input what `check` was given
  */
-export function findStripped(
-  input: unknown,
-  output: unknown,
-  check: (value: unknown) => unknown,
-): Awaitable<string | null> {
-  const unread = new Set<string>()
-  const firstUnread = (again: unknown): string | null => {
-    // The output may hold a part of the input in a different place.
-    readAll(again)
-    const [path = null] = unread
-    return path
+export function findStripped(value: CheckedValue, input: unknown): Awaitable<string | null> {
+  const missing: Path[] = []
+  // A check that returns its input may have deleted properties from it.
+  collectMissing(input === value.output ? value.newInput() : input, value.output, [], missing)
+  return missing.length === 0 ? null : runSearch(search(value, missing), value.check)
+}
+
+function* search(value: CheckedValue, missing: readonly Path[]): Search {
+  const unread = new Set(missing)
+  const observed = value.newInput()
+  for (const path of missing) observe(holderOf(observed, path), nameOf(path), () => unread.delete(path))
+  const output = yield observed
+  // The check has accepted the value, so it must have objected to the getters.
+  if (output === refused) return undefined
+  // The output may hold a part of the input in a different place.
+  readAll(output)
+  const [first] = unread
+  return first ?? (yield* searchByEffect(value, missing))
+}
+
+/** A check that copies its input reads every property, so only its output tells which of them it uses. */
+function* searchByEffect({ newInput, output }: CheckedValue, missing: readonly Path[]): Search {
+  // Only a check that reads an unknown property and then drops it is such a check.
+  const copied = new Set<Container>()
+  const extended = newInput()
+  const holders = missing.map((path) => holderOf(extended, path))
+  for (const holder of new Set(holders)) {
+    holder[probe] = probe
+    observe(holder, probe, () => copied.add(holder))
   }
+  if (!isDeepStrictEqual(yield extended, output)) return undefined
+  const suspects = missing.filter((_, at) => copied.has(holders[at] as Container))
+  // The items of a list are checked alike, so one stands for all.
+  const byShape = new Map(suspects.map((path) => [path.join('.').replace(/\b\d+\b/g, ''), path]))
+  for (const path of byShape.values().take(probedMax)) {
+    const without = newInput()
+    delete holderOf(without, path)[nameOf(path)]
+    if (!isDeepStrictEqual(yield without, output)) continue
+    // The value may have been the property's default.
+    const changed = newInput()
+    holderOf(changed, path)[nameOf(path)] = probe
+    if (isDeepStrictEqual(yield changed, output)) return path
+  }
+  return undefined
+}
+
+/** Stays synchronous if the check is. */
+function runSearch(steps: Search, check: CheckedValue['check'], output?: unknown): Awaitable<string | null> {
+  const step = steps.next(output)
+  if (step.done === true) return step.value?.join('.') ?? null
+  return andThen(outputOf(check, step.value), (next) => runSearch(steps, check, next))
+}
+
+function outputOf(check: CheckedValue['check'], input: unknown): unknown {
   try {
-    observeMissing(input, output, '', unread)
-    if (unread.size === 0) return null
-    const again = check(input)
-    return isPromise(again)
-      ? Promise.resolve(again)
-          .then(firstUnread)
-          .catch(() => null)
-      : firstUnread(again)
+    const output = check(input)
+    return isPromise(output) ? Promise.resolve(output).catch(() => refused) : output
   } catch {
-    // The check has accepted the value, so it must have edited or frozen its input.
-    return null
+    return refused
   }
 }
 
-/** Adds each property that the output lacks to `unread`, and gives it a getter that removes it from there. */
-function observeMissing(input: unknown, output: unknown, prefix: string, unread: Set<string>): void {
+function collectMissing(input: unknown, output: unknown, prefix: Path, missing: Path[]): void {
   if (input === output || !isPlain(input) || !isPlain(output)) return
   if (Array.isArray(input) !== Array.isArray(output)) return
   for (const name of Object.keys(input)) {
     const value = input[name]
     if (Object.hasOwn(output, name)) {
-      if (typeof value === 'object') observeMissing(value, output[name], `${prefix}${name}.`, unread)
-    } else if (!Array.isArray(input)) {
-      const path = prefix + name
-      unread.add(path)
-      const get = (): unknown => {
-        unread.delete(path)
-        return value
-      }
-      Object.defineProperty(input, name, { get, set: () => unread.delete(path) })
-    }
+      if (typeof value === 'object') collectMissing(value, output[name], [...prefix, name], missing)
+    } else if (!Array.isArray(input)) missing.push([...prefix, name])
   }
+}
+
+const nameOf = (path: Path): string => path.at(-1) ?? ''
+
+/** Returns the object that has the property. A check may have added to its input, so a new one can lack that object. */
+function holderOf(root: unknown, path: Path): Container {
+  const holder = path
+    .slice(0, -1)
+    .reduce((value, name) => (isPlain(value) && Object.hasOwn(value, name) ? value[name] : undefined), root)
+  return isPlain(holder) ? holder : {}
+}
+
+function observe(holder: Container, name: string, onUse: () => void): void {
+  if (!Object.hasOwn(holder, name)) {
+    onUse()
+    return
+  }
+  let value = holder[name]
+  Object.defineProperty(holder, name, {
+    get() {
+      onUse()
+      return value
+    },
+    set(next: unknown) {
+      onUse()
+      value = next
+    },
+  })
 }
 
 function readAll(root: unknown): void {

@@ -75,6 +75,52 @@ t.test('a property that the check keeps or transforms is written', async (t) => 
     })
 })
 
+const person = z.object({ name: z.string(), pets: z.array(z.object({ legs: z.number() })) })
+const keepLegs = (value: unknown) => {
+  for (const pet of (value as { pets: Record<string, unknown>[] }).pets)
+    for (const name of Object.keys(pet)) if (name !== 'legs') delete pet[name]
+  return value
+}
+
+for (const [title, check] of Object.entries<(value: unknown) => unknown>({
+  'copies its input': (value) => person.parse(structuredClone(value)),
+  'copies its input asynchronously': (value) => person.parseAsync(structuredClone(value)),
+  'edits its input': keepLegs,
+  'edits a copy': (value) => keepLegs(structuredClone(value)),
+}))
+  t.test(`a check that ${title} is seen to strip a property`, async (t) => {
+    const serde = json(check)
+    const value = { name: 'Ann', pets: [{ legs: 2 }, { legs: 4 }] }
+    t.equal(String(await serde.serialize(value, context)), JSON.stringify(value))
+    t.match(
+      await failure(() => serde.serialize({ ...value, pets: [{ legs: 2 }, { legs: 4, card: 1 }] }, context)),
+      {
+        code: 'SERDE_FAILED',
+        message: /strips the property pets\.1\.card/,
+      },
+    )
+  })
+
+t.test('a check that copies its input may rename and convert properties', async (t) => {
+  const serde = json<unknown>((value) => {
+    const { first_name = 'Ann', active, blocked } = structuredClone(value) as Record<string, unknown>
+    return { name: first_name, isActive: Boolean(active), isBlocked: Boolean(blocked) }
+  })
+  const value = { first_name: 'Ann', active: true, blocked: false }
+  t.equal(String(await serde.serialize(value, context)), JSON.stringify(value))
+  t.throws(() => serde.serialize({ ...value, card: 1 }, context), /strips the property card/)
+})
+
+t.test('the runs of a check do not grow with the size of its value', async (t) => {
+  let runs = 0
+  const serde = json<unknown>((value) => {
+    runs++
+    return structuredClone(value as { a: number }[]).map(({ a }) => ({ b: a }))
+  })
+  await serde.serialize(Array(1000).fill({ a: 1 }), context)
+  t.ok(runs <= 5, `${runs} runs`)
+})
+
 t.test('readers get the output of the schema, with its type', async (t) => {
   const serde = json(z.object({ at: z.coerce.date() }))
   const { at } = await serde.deserialize(await serde.serialize({ at: new Date(5) }, context), context)
