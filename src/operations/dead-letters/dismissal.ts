@@ -1,12 +1,17 @@
 /** Gives pending dead letters up: it marks them as a replay does, without sending them. */
 import type { Admin, Client } from '../../../client/client.ts'
-import { addMarks, type TopicMarks } from '../../../client/internal.ts'
+import { addMarks, configOfEach, type TopicMarks } from '../../../client/internal.ts'
 import { zeroUuid } from '../../base/uuid.ts'
+import { keepPendingConfig } from '../../protocol/queues.ts'
 import { type MarkedRange, ReplayMarks } from '../../protocol/replay-marks.ts'
+import { OperationFailed } from '../errors.ts'
 import { Marker } from './marker.ts'
 import { readSelection, type SelectionFlags } from './selection.ts'
 
-/** Finds the pending dead letters that the flags select. */
+/** So many records without dead-letter headers show that a topic is an ordinary one. */
+const sampledMax = 1000
+
+/** Finds the pending dead letters that the flags select. @throws OperationFailed */
 export async function planDismissal(
   client: Client,
   topic: string,
@@ -15,6 +20,7 @@ export async function planDismissal(
   const [described] = await client.admin().describeTopics([topic])
   const selection = { ...flags, pending: true }
   const marks = await new Marker(client, topic, selection).read()
+  await checkIsDeadLetterTopic(client, topic)
   const dismissal = new Dismissal(topic, described?.topicId ?? zeroUuid, marks)
   for await (const { selected } of readSelection(client, topic, selection, marks))
     dismissal.addRecords(
@@ -22,6 +28,30 @@ export async function planDismissal(
       selected.map(({ range }) => range),
     )
   return dismissal
+}
+
+/**
+ * Marks have no effect on an ordinary topic, so its user would believe that records were given up which still run.
+ * A dead-letter topic may have records without headers, and those can be dismissed. @throws OperationFailed
+ */
+export async function checkIsDeadLetterTopic(client: Client, topic: string): Promise<void> {
+  for (const config of [keepPendingConfig, 'errors.deadletterqueue.group.enable']) {
+    const values = await client
+      .admin()
+      .withCluster((cluster) => configOfEach(cluster, 'topic', [topic], config), 'describeConfigs')
+    if (values.get(topic) === 'true') return
+  }
+  let sampled = 0
+  for await (const { selected } of readSelection(client, topic, {}, new Map())) {
+    if (selected.some(({ letter }) => letter !== null)) return
+    sampled += selected.length
+    if (sampled >= sampledMax) break
+  }
+  if (sampled > 0)
+    throw new OperationFailed(
+      `topic ${topic} is no dead-letter topic: its first records have no dead-letter headers, so nothing was dismissed. ` +
+        'For a queue, name the dead-letter topic that lograft queue describe shows',
+    )
 }
 
 /** Collects its records first, so that they can be checked or confirmed before any is marked. */

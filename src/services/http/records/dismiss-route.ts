@@ -1,7 +1,7 @@
 /** The route that gives dead letters up, so that replays skip them and they expire. */
 import type { FastifyInstance } from 'fastify'
 import { readMarks } from '../../../../client/internal.ts'
-import { Dismissal } from '../../../operations/dead-letters/dismissal.ts'
+import { checkIsDeadLetterTopic, Dismissal } from '../../../operations/dead-letters/dismissal.ts'
 import { onTopic } from '../../../protocol/acl.ts'
 import { callerOf } from '../access/caller.ts'
 import type { RouteAccess } from '../access/route-access.ts'
@@ -39,6 +39,7 @@ export function dismissRoute(app: FastifyInstance, context: HttpContext): void {
       if (before !== undefined) await addOlder(planned, source, before)
       return planned
     })
+    await checkIsDeadLetterTopic(caller.client, topic)
     await dismissal.store(admin)
     return { dismissed: dismissal.count }
   })

@@ -1,5 +1,6 @@
 // @slow
 import t from 'tap'
+import { planDismissal } from '../../../../src/operations/dead-letters/dismissal.ts'
 import { onGroup, onTopic } from '../../../../src/protocol/acl.ts'
 import { failureHeaders, sendAborted } from '../../../support/dead-letters.ts'
 import { SecuredBrokers } from '../access/secured.ts'
@@ -63,4 +64,17 @@ t.test('dismissing needs Read on the topic and on the group of its marks', async
   const dismiss = (user: string) => secured.as(user)('POST', path, { records: at(0) })
   for (const user of ['bob', 'carol']) t.match(await dismiss(user), { status: 403 }, user)
   t.strictSame((await dismiss('alice')).body, { dismissed: 1 })
+})
+
+t.test('a topic without dead letters is refused, unless it is configured to keep them', async (t) => {
+  const { client, request } = await startHttp(t)
+  await client.producer().send({ ...letter, headers: {} })
+  const refusal = /topic failed is no dead-letter topic/
+  for (const body of [{ records: at(0) }, { before: '0s' }])
+    t.match(await request('POST', path, body), { status: 409, body: { detail: refusal } })
+  await t.rejects(planDismissal(client, 'failed', {}), refusal)
+  t.strictSame((await request('GET', '/api/topics/failed/replays')).body, [])
+  await client.admin().alterConfigs({ type: 'topic', name: 'failed' }, { 'lograft.dead.letters.keep': true })
+  t.equal((await planDismissal(client, 'failed', {})).count, 1)
+  t.strictSame((await request('POST', path, { records: at(0) })).body, { dismissed: 1 })
 })
