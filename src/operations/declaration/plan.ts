@@ -104,8 +104,9 @@ export async function planDeclaration(
     }
     return difference
   })
-  const incomplete = await incompleteQueues(admin, differences)
-  const topics = await mapConcurrently(differences, async (difference): Promise<TopicPlan> => {
+  const letterTopics = await deadLetterTopicsOf(admin, differences)
+  const completed = await withMissingLetterTopics(admin, differences, letterTopics)
+  const topics = await mapConcurrently(completed, async (difference): Promise<TopicPlan> => {
     let isValid = true
     const created = await changeTopic(admin, difference, { ...options, validateOnly: true }).catch(
       (error: Error) => {
@@ -124,7 +125,7 @@ export async function planDeclaration(
       ...difference,
       size: { partitions: known('partitions'), replicationFactor: known('replicationFactor') },
       risks: isValid && options.start === undefined ? await risksOf(client, difference) : [],
-      notes: notesOf(difference, incomplete),
+      notes: notesOf(difference, letterTopics),
     }
   })
   const none = { changes: [], versions: [] }
@@ -143,8 +144,13 @@ function unusable(declared: DeclaredTopic, lookup: TopicLookup): DeclarationErro
     : topicError(declared, lookup)
 }
 
-/** Returns the existing queues whose group has no dead-letter topic, because only the topic's config was set. */
-async function incompleteQueues(admin: Admin, differences: readonly TopicDifference[]): Promise<Set<string>> {
+/** By queue. The name is empty if only the topic's config was set, and absent if the user may not read it. */
+type LetterTopics = ReadonlyMap<string, string>
+
+async function deadLetterTopicsOf(
+  admin: Admin,
+  differences: readonly TopicDifference[],
+): Promise<LetterTopics> {
   const names = differences.flatMap(({ state }) =>
     state !== null && isQueue(state.configs) ? state.name : [],
   )
@@ -152,14 +158,34 @@ async function incompleteQueues(admin: Admin, differences: readonly TopicDiffere
     (cluster) => configOfEach(cluster, 'group', names, deadLetterConfig),
     'describeConfigs',
   )
-  return new Set([...found].flatMap(([name, topic]) => (topic ? [] : name)))
+  return new Map([...found].map(([name, topic]) => [name, topic ?? '']))
 }
 
-function notesOf({ declared, state, kept }: TopicDifference, incomplete: ReadonlySet<string>): string[] {
+/** Leaves out the queues that end, and the dead-letter topics that the file creates itself. */
+async function withMissingLetterTopics(
+  admin: Admin,
+  differences: readonly TopicDifference[],
+  letterTopics: LetterTopics,
+): Promise<readonly TopicDifference[]> {
+  const declared = new Set(differences.map((one) => one.declared.name))
+  const undeclared = new Set(letterTopics.values().filter((name) => name !== '' && !declared.has(name)))
+  if (undeclared.size === 0) return differences
+  const lookups = await readTopicStates(admin, [...undeclared])
+  return differences.map((one) => {
+    const name = letterTopics.get(one.declared.name) ?? ''
+    const staysQueue = isQueue({ ...one.kept, ...one.declared.configs })
+    return staysQueue && lookups.get(name) === null ? { ...one, missingDeadLetterTopic: name } : one
+  })
+}
+
+function notesOf(difference: TopicDifference, letterTopics: LetterTopics): string[] {
+  const { declared, state, kept, missingDeadLetterTopic } = difference
   const notes = ineffectiveLimits({ ...kept, ...declared.configs })
   if (state === null) return notes
   if (declared.records.length > 0) notes.push('the topic exists, so its records in the file are not written')
-  if (incomplete.has(state.name))
+  if (missingDeadLetterTopic !== undefined)
+    notes.push(`its dead-letter topic ${missingDeadLetterTopic} is missing, and is created again`)
+  if (letterTopics.get(state.name) === '')
     notes.push(`the queue discards failed jobs, until lograft queue create ${state.name} sets up its group`)
   return notes
 }

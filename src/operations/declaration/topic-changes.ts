@@ -20,7 +20,7 @@ export async function changeTopic(
   let created: CreatedTopic | undefined
   try {
     // The group comes first. A second run would take a topic that is a queue already for a complete one.
-    if (becomesQueue(difference))
+    if (becomesQueue(difference) || difference.missingDeadLetterTopic !== undefined)
       await admin.withCluster(async (cluster) => {
         await checkQueueSupported(cluster, name)
         await setUpQueueGroup(cluster, name, { replicationFactor }, options)

@@ -32,6 +32,8 @@ export interface TopicDifference {
   readonly partitions: number | null
   /** The configs that only the cluster sets, and that stay. */
   readonly kept: TopicConfigs
+  /** The topic that an existing queue's group names for its dead letters, if it was deleted. */
+  readonly missingDeadLetterTopic?: string
 }
 
 /** @param prunes whether the configs that the file omits go back to their defaults */
@@ -91,8 +93,8 @@ function rowOf(name: string): Row<unknown> | undefined {
   return setting && table[setting]
 }
 
-export function isChange({ state, configs, partitions }: TopicDifference): boolean {
-  return state === null || configs.length > 0 || partitions !== null
+export function isChange({ state, configs, partitions, missingDeadLetterTopic }: TopicDifference): boolean {
+  return state === null || configs.length > 0 || partitions !== null || missingDeadLetterTopic !== undefined
 }
 
 export function becomesQueue({ declared, state }: TopicDifference): boolean {

@@ -1,5 +1,6 @@
 // @slow starts a cluster
 import t from 'tap'
+import { changeCount } from '../../../src/operations/declaration/execute-plan.ts'
 import { planLines } from '../../../src/tools/cli/plan-output.ts'
 import { whole } from '../../support/whole.ts'
 import { clientFor, clusterFor, valuesOf } from '../../testkit/embedded/fixture.ts'
@@ -149,6 +150,23 @@ t.test('a queue without the configs of its group is pointed out', async (t) => {
   t.match(
     (await plan(topicsFile('half'))).topics,
     whole([{ configs: [], notes: [/lograft queue create half/] }]),
+  )
+})
+
+t.test("a queue's deleted dead-letter topic is a difference, and is created again", async (t) => {
+  await admin.createQueue('mails', { deadLetterTopic: 'dlq.unsent', attempts: 3 })
+  const before = await admin.describeQueue('mails')
+  const file = topicsFile('{ name: mails, configs: { lograft.queue: true } }')
+  await admin.deleteTopics(['dlq.unsent'])
+  t.equal(changeCount(await plan(file, { needsRights: false })), 1)
+  t.strictSame([await apply(file), await apply(file)], [1, 0])
+  t.equal((await admin.describeTopics(['dlq.unsent'])).length, 1)
+  t.strictSame(await admin.describeQueue('mails'), before)
+  await admin.deleteTopics(['dlq.unsent'])
+  t.equal(
+    await apply(topicsFile('mails', '{ name: dlq.unsent, partitions: 2 }')),
+    1,
+    'the file may declare it',
   )
 })
 
