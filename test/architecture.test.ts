@@ -41,7 +41,7 @@ const layers: readonly (readonly string[])[] = [
 /** These are bundled into users' programs and pages, so they import only a part of the layers below them. */
 const bundled: { readonly [directory: string]: RegExp } = {
   client:
-    /^src\/(base|protocol|records|planner|formats)\/|^src\/io\/(address-race|serve-thread|worker-thread)\.ts/,
+    /^src\/(base|protocol|records|planner|formats)\/|^src\/io\/(address-race|runtime|serve-thread|worker-thread)\.ts/,
   'src/services/console':
     /^src\/(base|services\/http\/operations)\/|^src\/protocol\/schemas-topic\.ts|^src\/operations\/(retention\/holds|trim\/obstacle)\.ts/,
 }

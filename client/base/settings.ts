@@ -3,10 +3,11 @@
  */
 
 import { releaseVersion } from '../../src/base/version.ts'
+import { oldNodeFault } from '../../src/io/runtime.ts'
 import type { Mechanism } from '../security/mechanism.ts'
 import { mechanismOf, type SaslOptions } from '../security/sasl-options.ts'
 import { type Address, parseBootstrap, securityProtocol } from './address.ts'
-import { InvalidArgument } from './errors.ts'
+import { InvalidArgument, KafkaError } from './errors.ts'
 import { checkOptions, checkTypes } from './options.ts'
 import { type TlsOptions, type TlsSettings, tlsSettingsOf } from './tls.ts'
 import { defaultTransport, nodeTransport, processWarnings, type Transport } from './transport.ts'
@@ -130,8 +131,9 @@ const metadataAgeMsMin = 50
 
 const silent: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} }
 
-/** @throws InvalidArgument naming the setting */
+/** @throws InvalidArgument naming the setting; KafkaError UNSUPPORTED_VERSION on a Node that is too old */
 export function settingsOf(options: ClientOptions): ClientSettings {
+  if (oldNodeFault !== null) throw new KafkaError('UNSUPPORTED_VERSION', oldNodeFault)
   const transport = options?.transport ?? defaultTransport()
   const defaults = {
     clientId: 'lograft',

@@ -6,7 +6,7 @@ export const runtime: Runtime =
 
 const nodeMajorMin = 26
 
-/** Why lograft cannot run on this Node, or null. npm only warns about `engines`, and a broker would fail much later. */
+/** Why lograft cannot run on this Node, or null. npm only warns about `engines`, and a program would fail much later. */
 export const oldNodeFault =
   runtime === 'Node' && Number.parseInt(process.versions.node, 10) < nodeMajorMin
     ? `lograft needs Node ${nodeMajorMin} or newer, but this is Node ${process.versions.node}. Upgrade Node.`

@@ -28,3 +28,9 @@ t.test('so does an embedded cluster', async (t) => {
   t.equal(run('--input-type=module', '-e', program, join(directory, 'data')).stdout, `${message}\n`)
   t.strictSame(readdirSync(directory), [])
 })
+
+t.test('so does a client, before it connects', async (t) => {
+  const program = `import { Client } from 'lograft/client'
+    try { new Client({ bootstrap: '127.0.0.1:1' }) } catch (error) { console.log(error.code, error.message) }`
+  t.equal(run('--input-type=module', '-e', program).stdout, `UNSUPPORTED_VERSION ${message}\n`)
+})
