@@ -7,6 +7,7 @@ import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import t from 'tap'
 import * as current from '../../client/client.ts'
+import { original } from '../client/kafkajs/libraries.ts'
 import { builds, executableOf, ReleaseCluster } from './release-cluster.ts'
 import { release } from './releases.ts'
 
@@ -59,12 +60,15 @@ t.test(`the steps keep the behavior of ${commit}`, { skip, timeout: 300_000 }, a
     const admin = old.admin()
     await storeTable(old)
 
-    // Both groups have started at the end, and have an offset only in partition 0.
+    // The groups have started at the end, and have an offset only in partition 0.
     await admin.createTopics([{ name: 'orders', partitions: 2 }, { name: 'jobs' }])
     await old.producer().sendAll([0, 1].map((partition) => ({ topic: 'orders', partition, value: 'old' })))
-    for (const group of ['reset', 'forgotten'])
+    for (const group of ['reset', 'resolved', 'forgotten'])
       await oldCommand(`group reset-offsets ${group} --topic orders:0 --to end`)
     await oldCommand('group reset-offsets reset --topic orders:1 --to end')
+    const kafkajs = new original.Kafka({ brokers: String(bootstrap).split(','), logLevel: 0 }).admin()
+    await kafkajs.fetchOffsets({ groupId: 'resolved', topics: ['orders'], resolveOffsets: true })
+    await kafkajs.disconnect()
 
     await old.producer().send({ topic: 'jobs', value: 'secret' })
     for (const name of ['private', 'open']) {
@@ -90,6 +94,7 @@ t.test(`the steps keep the behavior of ${commit}`, { skip, timeout: 300_000 }, a
 
   await client.producer().send({ topic: 'orders', partition: 1, value: 'new' })
   t.strictSame(await valuesOf(client, 'orders', 'reset'), ['new'])
+  t.strictSame(await valuesOf(client, 'orders', 'resolved'), ['new'], 'with kafkajs')
   t.strictSame(await valuesOf(client, 'orders', 'forgotten'), ['old', 'new'], 'without the reset')
 
   t.equal(await deadLetterOf(client, 'private'), null)

@@ -39,6 +39,22 @@ t.test(
   },
 )
 
+t.test("a queue's pending dead letters expire once their topic opts out", async (t) => {
+  const cluster = await clusterFor(t)
+  const client = clientFor(t, cluster)
+  await client.admin().createQueue('jobs')
+  await using worker = client.shareConsumer({ groupId: 'jobs', topics: ['jobs'] })
+  void worker.run(reject)
+  await client.producer().send({ topic: 'jobs', value: 'a' })
+  await cluster.records('dlq.jobs', { count: 1 })
+  await worker.close()
+  await client
+    .admin()
+    .alterConfigs({ type: 'topic', name: 'dlq.jobs' }, { 'lograft.dead.letters.keep': false })
+  await cluster.clock.advance('40d')
+  t.strictSame(await valuesOf(client, 'dlq.jobs'), [])
+})
+
 t.test("a consumer's dead letters are whole and stay, unless their topic opts out", async (t) => {
   const cluster = await clusterFor(t, {
     topics: [

@@ -28,6 +28,22 @@ t.test('every replica keeps them', (t) =>
   }),
 )
 
+t.test('DeleteRecords removes them only if the policy includes delete', (t) =>
+  SimulatedCluster.run({ brokers: 3, settings }, async (cluster) => {
+    await cluster.start()
+    await keptAfterCompaction(cluster, 'orders')
+    await cluster.withClient(async (client) => {
+      const admin = client.admin()
+      const trim = () => admin.deleteRecords([{ topic: 'orders', partition: 0, before: 1 }])
+      await t.rejects(trim(), { code: 'POLICY_VIOLATION' })
+      const configs = { 'cleanup.policy': 'compact,delete', 'retention.ms': -1, 'retention.bytes': -1 }
+      await admin.alterConfigs({ type: 'topic', name: 'orders' }, configs)
+      await trim()
+    })
+    t.strictSame(await cluster.consume('orders'), ['2 latest'])
+  }),
+)
+
 t.test('the replicas agree during an upgrade, and keep them once the last broker is upgraded', (t) =>
   SimulatedCluster.run({ brokers: 3, settings }, async (cluster) => {
     for (const id of cluster.ids) cluster.machine(id).featureLevelMax = 9

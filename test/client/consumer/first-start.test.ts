@@ -1,7 +1,7 @@
 // @slow
 /** `from: 'end'` applies to a group's first start, however its members race, crash and change. */
 import t from 'tap'
-import type { ConsumerOptions } from '../../../client/client.ts'
+import type { ConsumerOptions, TopicPartition } from '../../../client/client.ts'
 import { type Stage, simulated } from '../simulated.ts'
 
 const topics = [
@@ -68,6 +68,35 @@ for (const protocol of [{}, { groupProtocol: 'consumer' }] as const) {
     for (const broker of cluster.brokers) await broker.restart()
     await Promise.all([join('b'), join('c'), join('other', { groupId: 'new' })])
     return ['jobs-0@0', 'jobs-1@0']
+  })
+
+  test('a group that is deleted starts at `from` again', async ({ join, send, sleep, client }) => {
+    const first = await join('a')
+    await sleep('10s')
+    await first.call((consumer) => consumer.close())
+    await send(2, 2)
+    await client.admin().deleteGroups(['g'])
+    await join('b')
+    await sleep('10s')
+    await send(1)
+    return ['jobs-0@2']
+  })
+
+  test('a program that never commits starts at the end again with a seek, or in a new group', async (stage) => {
+    const { join, send, sleep } = stage
+    const first = await join('a', { autoCommit: false })
+    await sleep('10s')
+    await first.call((consumer) => consumer.close())
+    await send(2, 2)
+    const assigned = (partitions: readonly TopicPartition[]) =>
+      member.call((consumer) => {
+        for (const partition of partitions) consumer.seek(partition, 'end')
+      })
+    const member = await join('b', { autoCommit: false, rebalance: { assigned } })
+    await join('c', { autoCommit: false, groupId: 'new' })
+    await sleep('10s')
+    await send(1)
+    return ['jobs-0@2', 'jobs-0@2']
   })
 
   test('a record that is sent while the member joins is delivered', async ({ join, send, sleep }) => {

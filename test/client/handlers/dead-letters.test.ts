@@ -122,5 +122,9 @@ t.test('run refuses a compacted dead-letter topic, which would keep one failure 
       consumer.run(() => {}),
       { code: 'INVALID_CONFIG', message: /dead is compacted/, advice: /cleanup.policy=delete/ },
     )
+    await client.admin().alterConfigs({ type: 'topic', name: 'dead' }, { 'cleanup.policy': 'delete' })
+    await t.resolves(
+      client.consumer({ ...group, deadLetter: { topic: 'dead' }, stopAtEnd: true }).run(() => {}),
+    )
   })
 })

@@ -28,6 +28,11 @@ const limited = '"$ref":"#/definitions/n","maximum":5,"definitions":{"n":{"type"
 
 const rows: [schema: string, valid: string[], invalid: string[]][] = [
   [`{${limited}}`, ['9'], ['"9"']],
+  [
+    '{"allOf":[{"$ref":"#/definitions/n"},{"maximum":5}],"definitions":{"n":{"type":"integer"}}}',
+    ['5'],
+    ['9', '"5"'],
+  ],
   [`{${draft('draft/2020-12')},${limited}}`, ['5'], ['9']],
   [`{${draft('draft-04')},"id":"n","maximum":5,"exclusiveMaximum":true}`, ['4'], ['5']],
   ['{"type":"integer"}', [a, '1e21', '2.0'], ['0.5', `"${a}"`, 'null']],

@@ -228,6 +228,14 @@ t.test('the first snapshot may be saved just when a consumer has found none', as
   t.same(restored, [9])
 })
 
+t.test('a consumer refuses a pattern, whose topics it would not restore', async (t) => {
+  const client = await withCarts(t)
+  await t.rejects(client.snapshots.consumer({ topicPattern: /carts/, restore: () => {} } as never), {
+    code: 'INVALID_ARGUMENT',
+    message: /no option 'topicPattern': name its topics/,
+  })
+})
+
 t.test('a consumer builds no state from a log whose first records are gone', async (t) => {
   const client = await withCarts(t)
   await client.admin().deleteRecords([{ ...carts, before: 1 }])

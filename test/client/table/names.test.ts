@@ -187,6 +187,11 @@ test('a different initial state under the same name needs the history, and saves
   t.equal(await add(client, options), 100)
 })
 
+test('an edited initial state opens under a new version', async (t, { client }) => {
+  await add(client, { snapshot: { every: 100 } }, 50, 50)
+  t.equal(await add(client, { snapshot: { version: 2 }, initial: () => 7 }), 107)
+})
+
 test('snapshot needs a name and keepHistory, and a later version needs minVersion', async (t, { client }) => {
   const open = (snapshot: object) =>
     client.table(topic, { initial: () => 0, evolve: () => 1, snapshot: snapshot as never })

@@ -235,6 +235,10 @@ t.test('a recovery replaces no newer value of a compacted topic', async (t) => {
   })
   t.match(await run('log', 'recover', kept, '--from-offset', '0', '--yes'), { stdout: /Appended 0 records/ })
   t.equal(await read(), `${before} d=2 c=3`)
+
+  await run('topic', 'create', 'all-prices')
+  await run('log', 'recover', kept, '--topic', 'all-prices', '--yes')
+  t.equal(await valuesOf('all-prices'), '22223', 'a new topic gets the replaced values too')
 })
 
 t.test('a value that is written during a recovery stays', async (t) => {

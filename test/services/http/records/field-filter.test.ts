@@ -72,3 +72,22 @@ t.test('a filter fails at a record that it cannot read, unless another term rule
   t.match(await read('value.cents > 5 key = other'), whole({ records: [] }))
   t.match(await read('value != null'), whole({ records: [{ offset: 0 }, { offset: 1 }] }))
 })
+
+t.test('null finds a Protobuf field that has its default, and a float its shortest form', async (t) => {
+  const http = await startHttp(t)
+  const schema = 'syntax = "proto3"; message M { int32 n = 1; float price = 2; }'
+  await http.request('POST', '/subjects/orders-value/versions', { schemaType: 'PROTOBUF', schema })
+  await http.request('POST', `${records}?valueSubject=orders-value`, [
+    { value: { n: 0, price: 5 } },
+    { value: { n: 1, price: 19.99 } },
+  ])
+  const cases = { 'value.n=0': [], 'value.n=null': [0], 'value.price=19.99': [1] }
+  for (const [filter, expected] of Object.entries(cases)) {
+    const page = await getPage(http.url, `filter=${encodeURIComponent(filter)}`)
+    t.strictSame(
+      page.records.map(({ offset }) => offset),
+      expected,
+      filter,
+    )
+  }
+})

@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import kafkajs from 'kafkajs'
 import t, { type Test } from 'tap'
+import { Client } from '../../../../client/client.ts'
 import { nodeWorld } from '../../../../src/io/node-world.ts'
 import { readDeclaration } from '../../../../src/operations/declaration/declaration.ts'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
@@ -233,4 +234,23 @@ t.test('a topic is seeded although a client that waits for the port creates it',
   const [cluster] = await Promise.all([clusterFor(t, { file, port }), until('the client has produced', send)])
   await producer.disconnect()
   t.ok((await valuesOf(cluster, 'a')).includes('seed'))
+})
+
+t.test('a later start adds no partitions to a compacted topic, but accepts those added to it', async (t) => {
+  const write = writerFor(t)
+  const dataDir = join(t.testdirName, 'data')
+  const start = (partitions: number) =>
+    startCluster({
+      dataDir,
+      file: write(`topics:\n- { name: a, partitions: ${partitions}, configs: { cleanup.policy: compact } }`),
+    })
+  await (await start(1)).stop()
+  await t.rejects(start(2), /declare 1 for now, and run lograft topic alter a --partitions 2/)
+  {
+    await using cluster = await start(1)
+    await using client = new Client({ bootstrap: cluster.bootstrap })
+    await client.admin().createPartitions('a', 2)
+  }
+  await using cluster = await start(2)
+  t.strictSame(await cluster.records('a', { partition: 1 }), [])
 })

@@ -56,6 +56,8 @@ t.test('a queue is listed, described and deleted as a whole', async (t) => {
     code: 1,
     stderr: /'mails' is a queue.*run again/,
   })
+  await run('group', 'reset-offsets', 'mails', '--topic', 'mails', '--to', 'end')
+  t.match(await json('queue', 'describe', 'mails'), whole([{ jobs: { ready: 0 } }]))
   t.match(await lograft(['queue', 'delete', 'orders', 'mails', '--bootstrap', address]), {
     code: 1,
     stdout: 'queue mails deleted\n',

@@ -192,3 +192,27 @@ t.test("a table's names and keys can be read, and a name can be retired", async 
   await fails(t, 2, /stop every table.*nothing was changed.*--yes/s, ...grow)
   t.match((await run(...grow, '--yes')).stderr, /partitionOfKey\(key, 1\)/)
 })
+
+t.test('an empty snapshot at the log start offset lets a consumer read what remains', async (t) => {
+  await using client = new Client({ bootstrap })
+  const topic = 'partial'
+  await client.admin().createTopics([{ name: topic, partitions: 1 }])
+  await client.producer().sendAll(['a', 'b'].map((value) => ({ topic, value })))
+  await client.admin().deleteRecords([{ topic, partition: 0, before: 1 }])
+  await client.admin().alterConfigs({ type: 'topic', name: topic }, { 'cleanup.policy': 'snapshot' })
+  const seen: unknown[] = []
+  const read = async () => {
+    await using consumer = await client.snapshots.consumer({
+      topics: [topic],
+      name: 'report',
+      stopAtEnd: true,
+      restore: ({ sizeBytes }) => void seen.push(sizeBytes),
+    })
+    for await (const { value } of consumer) seen.push(String(value))
+  }
+  await t.rejects(read(), { code: 'NO_OFFSET' })
+  const place = [topic, '--name', 'report', '--partition', '0']
+  await runWithInput('', 'snapshot', 'save', ...place, '--offset', '1', '--file', '-', '--allow-empty')
+  await read()
+  t.strictSame(seen, [0, 'b'])
+})
