@@ -135,10 +135,9 @@ function runCheck<T>(
   newInput: () => unknown,
   onStripped: ((path: string) => void) | undefined,
 ): T | Promise<T> {
-  const input = newInput()
-  if (onStripped === undefined) return check(input)
-  return andThen(check(input), (output) =>
-    andThen(findStripped({ check, newInput, output }, input), (path) => {
+  if (onStripped === undefined) return check(newInput())
+  return andThen(check(newInput()), (output) =>
+    andThen(findStripped({ check, newInput, output }), (path) => {
       if (path !== null) onStripped(path)
       return output
     }),

@@ -38,12 +38,10 @@ const probedMax = 100
 /**
  * Returns the path of a property that the check neither returns nor uses, or null. A transform uses what it renames, so
  * the check runs again if its output lacks a property.
- * @param input what `check` was given
  */
-export function findStripped(value: CheckedValue, input: unknown): Awaitable<string | null> {
+export function findStripped(value: CheckedValue): Awaitable<string | null> {
   const missing: Path[] = []
-  // A check that returns its input may have deleted properties from it.
-  collectMissing(input === value.output ? value.newInput() : input, value.output, [], missing)
+  collectMissing(value.newInput(), value.output, [], missing)
   return missing.length === 0 ? null : runSearch(search(value, missing), value.check)
 }
 
@@ -103,7 +101,7 @@ function outputOf(check: CheckedValue['check'], input: unknown): unknown {
 }
 
 function collectMissing(input: unknown, output: unknown, prefix: Path, missing: Path[]): void {
-  if (input === output || !isPlain(input) || !isPlain(output)) return
+  if (!isPlain(input) || !isPlain(output)) return
   if (Array.isArray(input) !== Array.isArray(output)) return
   for (const name of Object.keys(input)) {
     const value = input[name]
@@ -115,19 +113,12 @@ function collectMissing(input: unknown, output: unknown, prefix: Path, missing: 
 
 const nameOf = (path: Path): string => path.at(-1) ?? ''
 
-/** Returns the object that has the property. A check may have added to its input, so a new one can lack that object. */
+/** Returns the object that has the property. */
 function holderOf(root: unknown, path: Path): Container {
-  const holder = path
-    .slice(0, -1)
-    .reduce((value, name) => (isPlain(value) && Object.hasOwn(value, name) ? value[name] : undefined), root)
-  return isPlain(holder) ? holder : {}
+  return path.slice(0, -1).reduce((holder, name) => holder[name] as Container, root as Container)
 }
 
 function observe(holder: Container, name: string, onUse: () => void): void {
-  if (!Object.hasOwn(holder, name)) {
-    onUse()
-    return
-  }
   let value = holder[name]
   Object.defineProperty(holder, name, {
     get() {

@@ -86,6 +86,7 @@ for (const [title, check] of Object.entries<(value: unknown) => unknown>({
   'copies its input': (value) => person.parse(structuredClone(value)),
   'copies its input asynchronously': (value) => person.parseAsync(structuredClone(value)),
   'edits its input': keepLegs,
+  'edits its input and returns a copy': (value) => structuredClone(keepLegs(value)),
   'edits a copy': (value) => keepLegs(structuredClone(value)),
 }))
   t.test(`a check that ${title} is seen to strip a property`, async (t) => {
