@@ -312,11 +312,13 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
 
   #route(call: PendingWrite, key: EncodedKey): void {
     try {
-      const stored = this.#parts.reader.storedBytesOf(key.id)
-      const bytes = stored ?? key.bytes
-      void this.#parts.reader.encodings?.check(key.bytes, bytes)
+      const { reader } = this.#parts
+      const bytes = reader.storedBytesOf(key.id) ?? key.bytes
+      void reader.encodings?.check(key.bytes, bytes)
       const partition = this.model.partitionOf(bytes, this.#writers.length)
-      const mayBeElsewhere = stored === undefined && !this.model.hasStringKeys && this.#writers.length > 1
+      // A deleted key counts as new, because another instance may not know the bytes that it had.
+      const mayBeElsewhere =
+        !this.model.hasStringKeys && this.#writers.length > 1 && reader.find(key.id) === undefined
       if (mayBeElsewhere && call.write.isConditional)
         call.confirm = () => this.#confirmNewKey(key.id, partition)
       this.#writers[partition]?.add(call, { id: key.id, bytes })

@@ -2,7 +2,13 @@
 /** Writers that encode the same key differently. */
 import t from 'tap'
 import { avro } from '../../../client/avro/avro.ts'
-import { json, partitionOfKey, SchemaRegistry, type TableOptions } from '../../../client/client.ts'
+import {
+  type Client,
+  json,
+  partitionOfKey,
+  SchemaRegistry,
+  type TableOptions,
+} from '../../../client/client.ts'
 import { whole } from '../../support/whole.ts'
 import type { Stage } from '../simulated.ts'
 import { openStock, simulatedTests, topic } from './fixture.ts'
@@ -88,6 +94,35 @@ for (const isolateKeys of [true, false])
     },
     http,
   )
+
+test('writers do not both create a key again whose deletion only one of them has read', async (t, {
+  client,
+  connect,
+  cluster,
+}) => {
+  const openOwners = (owner: Client) =>
+    owner.typed({ [topic]: { key: json(), value: json<string>() } }).table(topic, {
+      initial: () => '',
+      evolve: (_, name) => name || null,
+      snapshot: { name: 'default', keepHistory: false, every: 1 },
+      partitions: 2,
+      partitionOf: (key) => Number(key.toString().startsWith('{"b"')),
+      isolateKeys: true,
+    })
+  const claimFor = (name: string) => (owner: string) => (owner === '' ? [name] : [])
+  const [first, far] = [await openOwners(client), await openOwners(connect('far'))]
+  cluster.faults.delayResponses({ api: 'Fetch', clientId: 'far', ms: 1_000 })
+  await first.update({ a: 1, b: 1 }, () => ['first', ''])
+  await first.close()
+  const fromSnapshot = await openOwners(client)
+  await far.refresh()
+  t.equal(await fromSnapshot.update({ b: 1, a: 1 }, claimFor('near')), 'near')
+  await t.rejects(far.update({ a: 1, b: 1 }, claimFor('far')), {
+    mayHaveSucceeded: true,
+    message: /has records in partitions/,
+  })
+  t.match((await cluster.records(topic)).map(({ value }) => `${value}`).join(), /"far".*"near"|"near".*"far"/)
+})
 
 test('an instance that lags decides nothing on a key that it seeks in the wrong partition', async (t, {
   client,
