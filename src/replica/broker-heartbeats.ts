@@ -9,10 +9,6 @@
  * and a process that starts begins a new one. So one broker heartbeat counts as a heartbeat, or a reply, of
  * every quiescent quorum, and no list of them is kept.
  *
- * The end of a session wakes every quorum of the broker, and each transfer or election breaks a promise. A series of
- * them would keep thousands of quorums awake and starve itself, so a large broker lets a new session last for a while.
- * A promise that breaks in that time is revoked late, which delays only the detection of a failure.
- *
  * The session of a peer is *up* while its heartbeats arrive, and ours get replies, within half an election
  * timeout. When it goes down the members learn when the peer was last heard, and continue with timeouts of
  * their own from there, with time enough left.
@@ -42,8 +38,6 @@ export interface BrokerHeartbeatsOptions {
   readonly everyMs: number
   /** The session of a peer is down after this time without a heartbeat, or without a reply to ours. */
   readonly silenceMs: number
-  /** How long a session that follows a broken promise lasts at least. Default: 0. */
-  readonly sessionMsMin?: () => number
   readonly outbox: Pick<Outbox, 'sendBrokerHeartbeat'>
   readonly listener: LivenessListener
 }
@@ -68,9 +62,7 @@ export class BrokerHeartbeats implements PeerLiveness {
   readonly #options: BrokerHeartbeatsOptions
   readonly #peers = new Map<number, Peer>()
   #session: number
-  #isPromiseBroken = false
-  /** The session does not end before this time; null once that has passed. */
-  #earliestEndMs: number | null = null
+  #isSessionEnding = false
   #sentMs = -Infinity
   #prunedMs = -Infinity
 
@@ -86,10 +78,6 @@ export class BrokerHeartbeats implements PeerLiveness {
 
   get hasPeers(): boolean {
     return this.#peers.size > 0
-  }
-
-  get #isSessionEnding(): boolean {
-    return this.#isPromiseBroken && this.#earliestEndMs === null
   }
 
   /**
@@ -151,8 +139,7 @@ export class BrokerHeartbeats implements PeerLiveness {
    * peers that have gone silent.
    */
   tick(nowMs: number): void {
-    if (this.#earliestEndMs !== null && nowMs >= this.#earliestEndMs) this.#earliestEndMs = null
-    if (this.#isSessionEnding) this.#startSession(nowMs)
+    if (this.#isSessionEnding) this.#startSession()
     if (nowMs - this.#prunedMs >= pruneIntervalMs) this.#prune(nowMs)
     const isDue = nowMs >= this.#sentMs + this.#options.everyMs
     if (isDue) this.#sentMs = nowMs
@@ -165,15 +152,13 @@ export class BrokerHeartbeats implements PeerLiveness {
     }
   }
 
-  /** Ends the session, and so all quiesce promises, at the first tick that may. Called when a member cannot keep its promise. */
+  /** Ends the session, and so all quiesce promises, at the next tick. Called when a member cannot keep its promise. */
   endSession(): void {
-    this.#isPromiseBroken = true
+    this.#isSessionEnding = true
   }
 
-  #startSession(nowMs: number): void {
-    const minMs = this.#options.sessionMsMin?.() ?? 0
-    this.#earliestEndMs = minMs > 0 ? nowMs + minMs : null
-    this.#isPromiseBroken = false
+  #startSession(): void {
+    this.#isSessionEnding = false
     this.#session = (this.#session % sessionMax) + 1
     this.#sentMs = -Infinity
     this.#options.listener.stepLiveness({ type: 'sessionEnded' })
