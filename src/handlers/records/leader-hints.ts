@@ -20,8 +20,7 @@ const successorWaitMs = 500
 
 /**
  * Waits until the partitions that this broker has just transferred have leaders that serve, so that a refusal can name
- * them. A client that gets no name backs off for far longer than the election takes. Only the response waits: the
- * request has been refused already, so its order among others is not affected.
+ * them. A client that gets no name backs off for far longer than the election takes.
  * @returns null if there is nothing to wait for
  */
 export function untilSuccessorsServe(

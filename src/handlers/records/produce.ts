@@ -49,8 +49,8 @@ function produce(request: Request, context: RequestContext) {
   ProducedBatch.start(batches)
   const respond = () => {
     if (acks === 0) return noResponseTo(batches)
-    const succession = batches.some(isMisdirected)
-      ? untilSuccessorsServe(broker, batches.filter(isMisdirected))
+    const succession = batches.some(awaitsHint)
+      ? untilSuccessorsServe(broker, batches.filter(awaitsHint))
       : null
     return (
       succession?.then(() => responseTo(request, batches, context)) ?? responseTo(request, batches, context)
@@ -117,4 +117,12 @@ function partitionResponse(batch: ProducedBatch, hints: LeaderHints | null) {
 
 function isMisdirected({ refusal }: ProducedBatch): boolean {
   return refusal?.code === 'NOT_LEADER_OR_FOLLOWER'
+}
+
+/**
+ * Only a sequence number keeps a batch in its place. Without one, the producer could find the successor while the
+ * refusal waits, and its later batches would overtake the retry.
+ */
+function awaitsHint(batch: ProducedBatch): boolean {
+  return isMisdirected(batch) && batch.sequence !== null
 }

@@ -2,6 +2,7 @@
 /** A broker that stops paces its transfers while clients are active, and tells them its successors. */
 import t from 'tap'
 import { errorCode, errorName } from '../../../src/base/error-codes.ts'
+import { Leaders } from '../../../src/broker/cluster/leaders.ts'
 import { Fetch } from '../../../src/protocol/apis/fetch.ts'
 import { FindCoordinator } from '../../../src/protocol/apis/find-coordinator.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
@@ -87,7 +88,8 @@ t.test('the first refusal names the successor, which serves at once', (t) =>
       await createShareGroup(cluster, 'g')
       const produce = async (id: number, index: number) => {
         const client = await connectTo(cluster, id)
-        const topicData = [{ name: topic, partitionData: [{ index, records: [batchOf(['x'])] }] }]
+        const records = [batchOf(['x'], { producerId: 1, producerEpoch: 0, baseSequence: 0 })]
+        const topicData = [{ name: topic, partitionData: [{ index, records }] }]
         return async () =>
           (await client.ask(Produce, { acks: -1, timeoutMs: 30_000, topicData }, 10)).responses[0]
             ?.partitionResponses[0]
@@ -136,6 +138,29 @@ t.test('the first refusal names the successor, which serves at once', (t) =>
       t.equal(followers.length, 9)
     },
   ),
+)
+
+t.test('a refusal does not wait for the successor if later batches could overtake its retry', (t) =>
+  SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+    const { led } = await startWithTopic(cluster, 3)
+    const client = await connectTo(cluster, 1)
+    const partitionData = led.map((index) => ({ index, records: [batchOf(['x'])] }))
+    const produce = async () =>
+      (
+        await client.ask(
+          Produce,
+          { acks: 1, timeoutMs: 30_000, topicData: [{ name: topic, partitionData }] },
+          10,
+        )
+      ).responses[0]?.partitionResponses[0]
+    const waits = t.capture(Leaders.prototype, 'whenLedAfter', Reflect.get(Leaders.prototype, 'whenLedAfter'))
+    let row = await produce()
+    const stopped = cluster.stop(1)
+    while (row?.errorCode === 0) row = await produce()
+    await stopped
+    t.equal(errorName(row?.errorCode ?? 0), 'NOT_LEADER_OR_FOLLOWER')
+    t.equal(waits().length, 0)
+  }),
 )
 
 t.test('a rolling restart neither reorders nor duplicates the batches of an idempotent producer', (t) =>
