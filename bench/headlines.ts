@@ -1,52 +1,68 @@
 /** Generates the README's table of benchmark results. */
-import { setupOf, valueIn } from './results.ts'
+import { ratioIn, setupOf, valueIn } from './results.ts'
 import { runsOf, saved } from './saved-rows.ts'
 import { formatValue, markdownLines, type Row } from './tables.ts'
-import { caveatsOf, syncingKafka } from './verdicts.ts'
+import { caveats, caveatsOf, syncingKafka } from './verdicts.ts'
 
 interface Headline {
   readonly label: string
+  /** A headline of several rows lists a figure for each. */
   readonly rows: readonly Row[]
-  readonly unit: string
-  /** The setup that lograft is compared with. Defaults to Kafka with its default settings. */
-  readonly peer?: string
 }
 
 /**
  * Returns the table as Markdown.
- * @throws if the results come from different machines or releases, or if Kafka's JIT compiler was still busy
+ * @throws if the results come from different machines or releases
  */
 export function headlines(): string {
-  const oneBroker = saved('defaults', /^MB\/s$/, /^java-100$/)
-  const levels = (metric: RegExp) => saved('acks', metric, /^one/)
-  const acks: Headline[] = [
-    { label: 'one broker with `acks` 0 · 1 · all', rows: levels(/^MB\/s$/), unit: 'MB/s' },
-    { label: 'the time to acknowledge with each', rows: levels(/^ack p50 ms$/), unit: 'ms' },
+  const durable: Headline[] = [
+    { label: 'producing, one broker, MB/s', rows: saved('defaults', /^MB\/s$/, /^java-100$/) },
+    { label: 'producing, three brokers, MB/s', rows: saved('defaults', /^MB\/s$/, /^three-100$/) },
+    { label: 'producing to six partitions, MB/s', rows: saved('acks', /^MB\/s$/, /^one-all$/) },
+    { label: 'offset commits a second, one broker', rows: saved('production', /^commits\/s$/) },
   ]
   const others: Headline[] = [
-    { label: 'producing, one broker', rows: oneBroker, unit: 'MB/s' },
-    { label: 'the same, if Kafka syncs too', rows: oneBroker, unit: 'MB/s', peer: syncingKafka },
-    { label: 'producing, three brokers', rows: saved('defaults', /^MB\/s$/, /^three-100$/), unit: 'MB/s' },
-    { label: 'offset commits, one broker', rows: saved('production', /^commits\/s$/), unit: 'commits/s' },
-    { label: 'memory of one busy broker', rows: saved('defaults', /^peak MB$/, /^java-100$/), unit: 'MB' },
-    { label: 'pause after `kill -9` of a leader', rows: saved('failover', /./, /^kill$/), unit: 'ms' },
-    { label: 'start of a broker', rows: saved('start', /^start/, /^one$/), unit: 'ms' },
+    { label: 'six partitions with `acks` 0 · 1, MB/s', rows: saved('acks', /^MB\/s$/, /^one-\d$/) },
+    {
+      label: 'the time to acknowledge with `acks` 0 · 1 · all, ms',
+      rows: saved('acks', /^ack p50 ms$/, /^one/),
+    },
+    { label: 'memory of one busy broker, MB', rows: saved('defaults', /^peak MB$/, /^java-100$/) },
+    { label: 'pause after `kill -9` of a leader, ms', rows: saved('failover', /./, /^kill$/) },
+    { label: 'start of a broker, ms', rows: saved('start', /^start/, /^one$/) },
   ]
-  const head = ['', 'better is', 'lograft', 'Kafka 4.3.1']
-  const table = markdownLines(head, [...others, ...acks].map(cellsOf), 2)
-  return `${table}\n\nMedians of ${sourceOf(others)}. The rows on acks: ${sourceOf(acks)}.`
+  const table = markdownLines(
+    ['', 'lograft', 'Kafka 4.3.1, syncing too', 'ratio', "Kafka's defaults"],
+    [
+      ...durable.map((one) => cellsOf(one, [figuresOf(one, syncingKafka), ratiosOf(one)])),
+      ...others.map((one) => cellsOf(one, ['', ''])),
+    ],
+    1,
+  )
+  const all = [...durable, ...others]
+  const source = `Medians of ${setupOf(runsOf(all.flatMap(({ rows }) => rows)))}.`
+  return `${table}\n\n${source}${all.some(isCold) ? ` *${cold}:* ${caveats[cold]}.` : ''}`
 }
 
-const sourceOf = (headlines: readonly Headline[]) => setupOf(runsOf(headlines.flatMap(({ rows }) => rows)))
+const cold = 'Kafka not warm'
+const isCold = ({ rows }: Headline): boolean => rows.some(({ runs }) => caveatsOf(runs).includes(cold))
 
-/** A headline of several rows lists a figure for each. */
-function cellsOf({ label, rows, unit, peer = 'Kafka' }: Headline): string[] {
-  const figureOf = (contestant: string, { runs, metric }: Row) => {
-    if (caveatsOf(runs).includes('Kafka not warm')) throw new Error(`Kafka was not warm for '${label}'`)
+function cellsOf(headline: Headline, syncing: readonly string[]): string[] {
+  const label = isCold(headline) ? `${headline.label} (${cold})` : headline.label
+  return [label, figuresOf(headline, 'lograft'), ...syncing, figuresOf(headline, 'Kafka')]
+}
+
+function ratiosOf({ rows }: Headline): string {
+  return rows
+    .map(({ runs, metric }) => `**${ratioIn(runs, metric, syncingKafka)?.median.toFixed(1)}**`)
+    .join(' · ')
+}
+
+function figuresOf({ label, rows }: Headline, contestant: string): string {
+  const figureOf = ({ runs, metric }: Row) => {
     const value = valueIn(runs, metric, contestant)
     if (value === undefined) throw new Error(`'${label}' has no saved result for ${contestant}`)
     return formatValue(value.median)
   }
-  const cellOf = (contestant: string) => `${rows.map((row) => figureOf(contestant, row)).join(' · ')} ${unit}`
-  return [label, unit.endsWith('/s') ? 'higher' : 'lower', cellOf('lograft'), cellOf(peer)]
+  return rows.map(figureOf).join(' · ')
 }

@@ -44,6 +44,14 @@ function ratesTable(): string {
 
 const operations = () => saved('production', /^(record|commit|transaction)s\/s$/)
 
+/** Has every rate of producing and committing. */
+function syncingTable(): string {
+  const all = [...rates(), ...saved('acks', /^MB\/s$/), ...operations(), ...saved('everyday', /\/s$/)]
+  const rows = ratesWith(syncingKafka, all)
+  const commands = ['defaults', 'acks', 'production', 'everyday']
+  return [table(commands, rows, ['lograft', syncingKafka]), ...notesOn(rows)].join('\n\n')
+}
+
 function dayTable(): string {
   const rows = saved('production', /^p50 ms$/)
   const latencies = ['p50 ms', 'p99 ms', 'p99.9 ms', "producers' p99 ms"]
@@ -59,20 +67,7 @@ function scaleTable(): string {
   return table(['scale'], rows)
 }
 
-/**
- * No table mixes the results of these benchmarks with others under one source, so each may have its own release and
- * machine.
- */
-export const measuredApart: readonly BenchmarkName[] = [
-  'acks',
-  'scale',
-  'sick',
-  'everyday',
-  'neighbors',
-  'typed',
-]
-
-/** The block of a benchmark that is measured apart, and may therefore lack results while the others have them. */
+/** The block of a benchmark that may lack results while the others have them. */
 function blockOf(benchmark: BenchmarkName, generate: () => string): string {
   if (Object.keys(readResults(benchmark)).length === 0)
     return `No results are published. \`npm run bench -- ${benchmark}\` measures them.`
@@ -85,7 +80,7 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
   'README.md': { table: headlines },
   'docs/performance.md': {
     defaults: ratesTable,
-    syncing: () => markdownTable(ratesWith(syncingKafka), ['lograft', syncingKafka]),
+    syncing: syncingTable,
     acks: () =>
       blockOf('acks', () =>
         pairTable(saved('acks', /^MB\/s$/), 'Kafka', [
@@ -101,7 +96,11 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
     failover: () =>
       table(
         ['defaults', 'failover', 'start'],
-        [...saved('defaults', /^p\d+ ms$/), ...saved('failover'), ...saved('start', /./, /one/)],
+        [
+          ...saved('defaults').filter(({ metric }) => /^p\d+ ms$/.test(metric)),
+          ...saved('failover'),
+          ...saved('start', /./, /one/),
+        ],
       ),
     sick: () => blockOf('sick', () => sickTables(readResults('sick'))),
     client: () => tableOf('client', /records\/s/, /single|100$/),
@@ -130,8 +129,7 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
     migrate: () => tableOf('migrate'),
     restart: () => tableOf('restart', /start after|MB when/, /partitions/),
     queues: () => tableOf('queues', /jobs\/s|p50|p99/, /^(backlog|live|workers|due|shuffled)$/),
-    start: () =>
-      table(['start', 'restart'], [...saved('start', /./, /three/), ...saved('restart', /./, /log/)]),
+    start: () => [tableOf('start', /./, /three/), tableOf('restart', /./, /log/)].join('\n\n'),
     brokers: () => tableOf('brokers', /requests/, /two/),
     overhead: () => tableOf('brokers', /memory|connections/, /overhead/),
     scale: scaleTable,

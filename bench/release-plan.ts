@@ -37,7 +37,7 @@ export const parts: readonly Part[] = [
     name: 'recovery',
     minutes: 3,
     steps: [
-      { benchmark: 'start', scenarios: ['one'] },
+      { benchmark: 'start', scenarios: ['one', 'three'] },
       { benchmark: 'failover', scenarios: ['kill'], rounds: 3 },
     ],
   },
@@ -50,7 +50,11 @@ export const parts: readonly Part[] = [
     name: 'workloads',
     minutes: 14,
     steps: [
-      { benchmark: 'defaults', scenarios: ['java-1', 'java-lz4', 'java-zstd', 'node', 'backlog'], rounds: 3 },
+      {
+        benchmark: 'defaults',
+        scenarios: ['java-1', 'java-lz4', 'java-zstd', 'node', 'live', 'backlog'],
+        rounds: 3,
+      },
       { benchmark: 'production', scenarios: ['services', 'keyed', 'transactions'] },
     ],
   },
@@ -83,7 +87,18 @@ export const parts: readonly Part[] = [
     name: 'tables',
     minutes: 4,
     steps: [
-      { benchmark: 'tables', scenarios: ['serial', 'one-hot', 'one-spread', 'three-spread', 'eight-spread'] },
+      {
+        benchmark: 'tables',
+        scenarios: [
+          'serial',
+          'one-hot',
+          'one-spread',
+          'three-spread',
+          'eight-spread',
+          'start-small',
+          'start-large',
+        ],
+      },
     ],
   },
   {

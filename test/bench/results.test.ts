@@ -1,10 +1,9 @@
 // @slow
 import { readFileSync } from 'node:fs'
 import t from 'tap'
-import { benchmarks } from '../../bench/benchmarks.ts'
 import { parseCounts } from '../../bench/defaults/syscalls.ts'
-import { measuredApart, pages, withTables } from '../../bench/pages.ts'
-import { originOf, ratioIn, readResults, runOf, valueIn } from '../../bench/results.ts'
+import { pages, withTables } from '../../bench/pages.ts'
+import { originOf, ratioIn, runOf, valueIn } from '../../bench/results.ts'
 import { diagnostics } from '../../bench/samples.ts'
 import { costTable, markdownTable, rowsOf } from '../../bench/tables.ts'
 import { inTurns } from '../../bench/turns.ts'
@@ -86,12 +85,6 @@ t.test('results of different machines or releases are refused', async (t) => {
   t.equal(originOf([one, { ...one, date: '2027-01-01' }]), 'lograft 0.7.0 on a Xeon')
   t.throws(() => originOf([one, { ...one, machine: 'an EPYC' }]), /on a Xeon; lograft 0.7.0 on an EPYC/)
   t.throws(() => originOf([one, { ...one, release: '0.6.0' }]), /one machine and one release/)
-})
-
-t.test('the results that tables combine come from one machine and one release', async (t) => {
-  const measured = Object.keys(benchmarks).filter((name) => !measuredApart.some((apart) => apart === name))
-  const runs = measured.flatMap((name) => Object.values(readResults(name)).flat())
-  t.match(originOf(runs), /^lograft \d+\.\d+\.\d+ on /)
 })
 
 t.test('a turn is repeated once if the compiler has slowed it', async (t) => {
