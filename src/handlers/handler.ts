@@ -21,6 +21,8 @@ export interface ApiHandler {
    * for those before them.
    */
   readonly isPipelined: boolean
+  /** Whether pipelined requests may start while this one waits for those before it, because they do not depend on it. */
+  readonly isDeferrable: boolean
   /**
    * Whether the request's pooled buffer is released when the request completes. The handler must then retain whatever
    * it needs for longer.
@@ -46,6 +48,7 @@ export function handler<A extends AnyApi>(
   handle: (request: RequestOf<A>, context: RequestContext) => Handled<A>,
   options: {
     isPipelined?: boolean
+    isDeferrable?: boolean
     releasesFrame?: boolean
     hurriesFetch?: boolean
     refuse?: (error: ErrorFields) => ResponseInput<A>
@@ -62,6 +65,7 @@ export function handler<A extends AnyApi>(
   return {
     api,
     isPipelined: options.isPipelined ?? false,
+    isDeferrable: options.isDeferrable ?? false,
     releasesFrame: options.releasesFrame ?? false,
     hurriesFetch: options.hurriesFetch,
     refuse: options.refuse,

@@ -331,7 +331,8 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
         this.#nextRequest = next
         if (next === null) break
         this.isPipelining ||= this.#pipeline.overlaps(next.route)
-        if (!this.#pipeline.mayStart(next.route) || !this.#hasHeapFor(next) || !this.#share.tryStart()) break
+        if (!this.#pipeline.mayStart(next.route, prefixBytes + next.frame.length)) break
+        if (!this.#hasHeapFor(next) || !this.#share.tryStart()) break
         this.#nextRequest = null
         this.#start(next.frame, next.route)
       }
@@ -379,7 +380,9 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
     this.#lastFrameBytes = frame.length
     const request = this.#pipeline.start(route, prefixBytes + frame.length)
     try {
-      const response = this.#dispatch.run(frame, route, this)
+      const response =
+        request.turn?.promise.then(() => this.#dispatch.run(frame, route, this)) ??
+        this.#dispatch.run(frame, route, this)
       const complete = (encoded: EncodedResponse): void => {
         const bytes = sizeOf(encoded?.buffers ?? [])
         metrics.count(route.handler.api, clock.monotonic() - startedMs, frame.length, bytes)

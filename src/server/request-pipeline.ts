@@ -5,6 +5,10 @@
  * A request starts when all requests before it are complete, or when it and all those in progress are
  * pipelined. Only produce requests are pipelined, because their order is fixed before their responses are known.
  * Any other request could take effect before an earlier one.
+ *
+ * A producer asks for metadata between its batches, several times a second while leaders move. If that drained the
+ * pipeline, the connection would fall behind by one commit each time. So such a request is deferred: it only takes its
+ * place in the order, and is handled when it has reached the front.
  */
 import { sizeOf } from '../base/bytes.ts'
 import { discardAll, type ResponsePart } from '../io/deferred-bytes.ts'
@@ -13,6 +17,8 @@ import type { EncodedResponse, Route } from './dispatch.ts'
 export interface PendingRequest {
   readonly route: Route
   readonly frameBytes: number
+  /** Resolves when a deferred request has reached the front; null for any other request. */
+  readonly turn: PromiseWithResolvers<void> | null
   /** undefined while the request is in progress. */
   response: EncodedResponse | undefined
 }
@@ -21,6 +27,9 @@ export interface PendingRequest {
 export interface PipelinedCount {
   count: number
 }
+
+/** A deferred request is decoded without waiting for heap, so it must be small. */
+const deferredBytesMax = 16 * 1024
 
 export class RequestPipeline {
   readonly #requestsMax: number
@@ -50,19 +59,31 @@ export class RequestPipeline {
     return this.#responseBytes
   }
 
-  /** Whether a request and the one before it, whose response has not been sent, are both pipelined. */
+  /** Whether a pipelined request follows a pipelined or deferred one whose response has not been sent. */
   overlaps(route: Route): boolean {
-    return route.handler.isPipelined && this.#requests.at(-1)?.route.handler.isPipelined === true
+    return route.handler.isPipelined && this.#isOpenAtEnd
   }
 
-  mayStart(route: Route): boolean {
+  get #isOpenAtEnd(): boolean {
+    const last = this.#requests.at(-1)
+    return last !== undefined && (last.route.handler.isPipelined || last.turn !== null)
+  }
+
+  #defers(route: Route, frameBytes: number): boolean {
+    return route.handler.isDeferrable && frameBytes <= deferredBytesMax && this.#isOpenAtEnd
+  }
+
+  mayStart(route: Route, frameBytes: number): boolean {
     if (this.isEmpty) return true
     if (this.#requests.length >= this.#requestsMax || this.pauses.size > 0) return false
-    return this.#inProgress === 0 || (this.overlaps(route) && this.#pipelined.count < this.#pipelinedMax)
+    if (this.#inProgress === 0) return true
+    const joins = this.overlaps(route) || this.#defers(route, frameBytes)
+    return joins && this.#pipelined.count < this.#pipelinedMax
   }
 
   start(route: Route, frameBytes: number): PendingRequest {
-    const request: PendingRequest = { route, frameBytes, response: undefined }
+    const turn = this.#defers(route, frameBytes) ? Promise.withResolvers<void>() : null
+    const request: PendingRequest = { route, frameBytes, turn, response: undefined }
     if (this.#requests.push(request) > 1) this.#pipelined.count++
     this.#inProgress++
     return request
@@ -95,6 +116,7 @@ export class RequestPipeline {
       this.#requests.shift()
       if (this.#requests.length > 0) this.#pipelined.count--
     }
+    this.#requests[0]?.turn?.resolve()
     return { buffers, references, frameBytes }
   }
 

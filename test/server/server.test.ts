@@ -112,6 +112,46 @@ t.test('responses leave in the order of the requests', async (t) => {
     t.match(await one.answer(Heartbeat, 4), { correlationId: 3, response: { errorCode: 1 } })
     t.match(await one.answer(Heartbeat, 4), { correlationId: 4, response: { errorCode: 2 } })
   })
+  t.test('a deferrable request waits for those before it, but holds up no produce request', async (t) => {
+    const { calls, wait } = later<{ responses: [] }>()
+    let beats = 0
+    const { client, server } = await startServer([
+      handler(Produce, unrestricted, wait, { isPipelined: true }),
+      handler(Heartbeat, unrestricted, () => ({ errorCode: ++beats }), { isDeferrable: true }),
+    ])
+    const one = await client()
+    one.ask(Produce, 9, produceRequest, 1)
+    one.ask(Heartbeat, 4, heartbeat, 2)
+    one.ask(Heartbeat, 4, heartbeat, 3)
+    one.ask(Produce, 9, produceRequest, 4)
+    one.ask(Heartbeat, 4, { ...heartbeat, memberId: 'm'.repeat(20_000) }, 5)
+    one.ask(Produce, 9, produceRequest, 6)
+    const started = async () => {
+      await turns()
+      return [calls.length, beats]
+    }
+    t.same(await started(), [2, 0], 'a large one is not deferred')
+    calls[1]?.resolve({ responses: [] })
+    t.same(await started(), [2, 0])
+    calls[0]?.resolve({ responses: [] })
+    t.same(await started(), [3, 3])
+    calls[2]?.resolve({ responses: [] })
+    const ids = []
+    for (const api of [Produce, Heartbeat, Heartbeat, Produce, Heartbeat, Produce] as const)
+      ids.push(
+        (await one.answer<typeof Produce | typeof Heartbeat>(api, api === Produce ? 9 : 4))?.correlationId,
+      )
+    t.same(ids, [1, 2, 3, 4, 5, 6])
+
+    one.ask(Produce, 9, produceRequest, 7)
+    one.ask(Heartbeat, 4, heartbeat, 8)
+    await turns()
+    calls[3]?.reject(new Refused('INVALID_REQUEST', 'it closes the connection'))
+    await one.closed
+    one.end()
+    t.same(await started(), [4, 3], 'it is dropped with a request before it')
+    t.same(server.memory, { requestBytes: 0, outboundBytes: 0 })
+  })
   t.test('a request without a response leaves no gap', async (t) => {
     const quiet = handler(Produce, unrestricted, () => noResponse, { isPipelined: true })
     const { client } = await startServer([quiet, beat])

@@ -66,6 +66,7 @@ export const metadataHandler = handler(
         : operationsOmitted,
     }
   },
+  { isDeferrable: true },
 )
 
 function namesOf(broker: Broker, requested: readonly RequestedTopic[]): string[] {
