@@ -474,9 +474,8 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
       const endMs = world.clock.monotonic() + graceMs
       const leftMs = (): number => Math.max(0, endMs - world.clock.monotonic())
       await http?.drain(graceMs * httpDrainShare)
-      await broker.membership.transferAllLeadership(
-        leftMs() * handOverShare,
-        () => !isImpaired && server.hasActiveClients,
+      await broker.membership.transferAllLeadership(leftMs() * handOverShare, () =>
+        isImpaired ? 'none' : server.activeClients,
       )
       await schemas.close()
       workers.close()

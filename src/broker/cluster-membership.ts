@@ -40,7 +40,7 @@ import { HungDisk } from './health/hung-disk.ts'
 import { StorageHealth } from './health/storage-health.ts'
 import { BrokerConditions } from './leaders/broker-conditions.ts'
 import { LeadershipBroadcast } from './leaders/leadership-broadcast.ts'
-import { LeadershipTransfers } from './leaders/leadership-transfers.ts'
+import { type ActiveClients, LeadershipTransfers } from './leaders/leadership-transfers.ts'
 import { Checkpointer } from './partitions/checkpointer.ts'
 import { FileScrubber } from './partitions/file-scrubber.ts'
 import type { HostedPartitions } from './partitions/hosted-partitions.ts'
@@ -343,12 +343,12 @@ export class ClusterMembership {
   }
 
   /** Announces the stop, and transfers every leadership that another broker can take. See `LeadershipTransfers`. */
-  async transferAllLeadership(timeoutMs: number, hasActiveClients: () => boolean): Promise<void> {
+  async transferAllLeadership(timeoutMs: number, activeClients: () => ActiveClients): Promise<void> {
     this.readiness.close()
     this.balancer.close()
     await this.peers.announceStop()
     this.conditions.beginStop()
-    await this.leadership.transferAllLeadership(timeoutMs, hasActiveClients)
+    await this.leadership.transferAllLeadership(timeoutMs, activeClients)
   }
 
   /** Starts no more work. The connections stay open until `close`, because work in progress may need them. */

@@ -38,10 +38,16 @@ export class ProduceOrder implements RetryOrder {
   readonly #tails = new Map<Partition, Promise<void>>()
   /** By partition, oldest first: the checksums of the refused batches in order, and the time of the last refusal. */
   readonly #refusals = new Map<string, { readonly checksums: number[]; readonly atMs: number }>()
+  #hasPlaced = false
 
   constructor(connection: ProducerConnection, clock: Pick<Clock, 'monotonic'>) {
     this.connection = connection
     this.#clock = clock
+  }
+
+  /** Whether the client has several batches without sequence numbers in flight, so that a late refusal reorders them. */
+  get needsPromptRefusals(): boolean {
+    return this.#hasPlaced && this.connection.isPipelining
   }
 
   hasWaiting(partition: Partition): boolean {
@@ -73,6 +79,7 @@ export class ProduceOrder implements RetryOrder {
 
   /** Expects the next retry after this one. Any other stored batch shows that the client has moved on. */
   placed(batch: OrderedBatch): void {
+    this.#hasPlaced = true
     if (this.#refusals.size === 0) return
     const checksums = this.#expectedRetries(batch)
     const isRetry = checksums.shift() === batch.checksum

@@ -38,6 +38,7 @@ import { assert } from '../base/assert.ts'
 import type { EventName } from '../base/event.ts'
 import { anonymous, type RequestOrigin } from '../base/request-origin.ts'
 import type { Broker } from '../broker/broker.ts'
+import type { ActiveClients } from '../broker/leaders/leadership-transfers.ts'
 import { clientAuthOf } from '../config/exposure.ts'
 import { httpListenerName } from '../config/http-listener.ts'
 import { type Listener, usesSasl, usesTls } from '../config/listeners.ts'
@@ -183,12 +184,16 @@ export class Server {
   get connections(): number {
     return this.#counts.accepted
   }
-  /** Whether a Kafka client has recently sent a request or received a response. */
-  get hasActiveClients(): boolean {
+  /** Describes the Kafka clients that have recently sent a request or received a response. */
+  get activeClients(): ActiveClients {
     const nowMs = this.#context.clock.monotonic()
-    for (const [connection, arrival] of this.#connections)
-      if (arrival === 'accepted' && connection.isActive(nowMs)) return true
-    return false
+    let clients: ActiveClients = 'none'
+    for (const [connection, arrival] of this.#connections) {
+      if (arrival !== 'accepted' || !connection.isActive(nowMs)) continue
+      if (connection.produceOrder.needsPromptRefusals) return 'unsequenced'
+      clients = 'ordinary'
+    }
+    return clients
   }
   /** The requests so far, by API. */
   get requests(): readonly ApiMetrics[] {

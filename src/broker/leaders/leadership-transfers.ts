@@ -31,6 +31,9 @@ export interface LeadershipTransfersOptions {
   readonly onEvent: (event: BrokerEvent) => void
 }
 
+/** The clients of a stopping broker. They are 'unsequenced' if a producer without idempotence pipelines its batches. */
+export type ActiveClients = 'none' | 'ordinary' | 'unsequenced'
+
 const reviewMs = 1000
 /** How often the outcome of a transfer is polled. */
 const pollMs = 10
@@ -147,8 +150,10 @@ export class LeadershipTransfers {
    *
    * While clients are active, the transfers are spread over at most half of that time, so that the clients do not all
    * connect and log in to the successors at once. The gaps shrink with the number of partitions.
+   *
+   * A producer of unsequenced batches is refused until its partitions have moved (produced-batch.ts), which ends the pacing.
    */
-  async transferAllLeadership(timeoutMs: number, hasActiveClients: () => boolean): Promise<void> {
+  async transferAllLeadership(timeoutMs: number, activeClients: () => ActiveClients): Promise<void> {
     const { clock, settings, host } = this.#options
     const startMs = clock.monotonic()
     const waitUntil = (endMs: number, isDone: () => boolean) =>
@@ -162,20 +167,21 @@ export class LeadershipTransfers {
     }
     const spreadMs = Math.min(settings.knobs.stopSpreadMs, timeoutMs / 2)
     const led = this.#led()
-    const isPaced = spreadMs > 0 && led.length > 0 && hasActiveClients()
+    const hasClients = spreadMs > 0 && led.length > 0 && activeClients() !== 'none'
+    const isPaced = hasClients && activeClients() === 'ordinary'
     if (isPaced) host.transfers.space(Math.min(stopGapMsMax, spreadMs / led.length))
     this.#reviewAll()
     if (isPaced) {
-      await waitUntil(startMs + spreadMs, () => !hasActiveClients() || isHandedOver())
+      await waitUntil(startMs + spreadMs, () => activeClients() !== 'ordinary' || isHandedOver())
       host.transfers.space(0)
     }
     await waitUntil(startMs + timeoutMs, isHandedOver)
     // There is nobody to send the clients to when the whole cluster stops.
     const hasSuccessor = (): boolean =>
       led.some(({ isReady, voters }) => !isReady && voters.some((id) => host.conditionOf(id) !== 'stopping'))
-    if (isPaced) {
+    if (hasClients) {
       const endMs = Math.min(clock.monotonic() + redirectMs, startMs + timeoutMs)
-      await waitUntil(endMs, () => !hasActiveClients() || !hasSuccessor())
+      await waitUntil(endMs, () => activeClients() === 'none' || !hasSuccessor())
     }
     const kept = this.#led().length
     if (kept === 0) return

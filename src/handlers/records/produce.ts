@@ -120,8 +120,8 @@ function isMisdirected({ refusal }: ProducedBatch): boolean {
 }
 
 /**
- * Only a sequence number keeps a batch in its place. Without one, the producer could find the successor while the
- * refusal waits, and its later batches would overtake the retry.
+ * A batch without a sequence number is refused at once. While the refusal waited, its producer could find the
+ * successor, which cannot tell that the later batches overtake a retry.
  */
 function awaitsHint(batch: ProducedBatch): boolean {
   return isMisdirected(batch) && batch.sequence !== null

@@ -45,6 +45,7 @@ const retriedErrors: ReadonlySet<ErrorName> = new Set([
 ])
 /** For the batches behind one that has not reached its partition, whose own error may not be retriable. */
 const notAdmitted = { code: 'NOT_ENOUGH_REPLICAS' } as const
+const stopping = { code: 'NOT_LEADER_OR_FOLLOWER', detail: 'this broker is stopping' } as const
 /** The least time for which acks 0 and 1 may wait, in ms. Kafka ignores their timeout, so clients may send any. */
 const backPressureMs = 30_000
 
@@ -139,7 +140,18 @@ export class ProducedBatch implements OrderedBatch {
     if (isClosedToClients(topic.name))
       return { code: 'INVALID_TOPIC_EXCEPTION', detail: `topic '${topic.name}' is internal` }
     const partition = findPartitionOf(this.#terms.context.broker, topic, this.index)
-    return typeof partition === 'string' ? { code: partition, detail: '' } : partition
+    if (typeof partition === 'string') return { code: partition, detail: '' }
+    return this.#awaitsSuccessor(partition) ? stopping : partition
+  }
+
+  /**
+   * A stopping broker takes no more batches from a producer that needs prompt refusals. They would wait for a commit or a
+   * transfer, and so delay the refusals behind them until the producer has found the successor.
+   */
+  #awaitsSuccessor({ replica }: Partition): boolean {
+    const { broker, produceOrder } = this.#terms.context
+    if (this.#retryOrder !== produceOrder || !produceOrder.needsPromptRefusals) return false
+    return broker.membership.conditions.of(broker.nodeId) === 'stopping' && replica.voters.length > 1
   }
 
   /** Appends the batch at once if possible, and otherwise in its turn. */

@@ -10,6 +10,7 @@ import { ShareGroupHeartbeat } from '../../../src/protocol/apis/share-group-hear
 import type { RequestInput } from '../../../src/protocol/notation.ts'
 import { batchOf } from '../../handlers/fixture.ts'
 import { Member } from '../../handlers/share/member.ts'
+import type { NodeClient } from '../../support/node.ts'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
 import { connectTo, keepBusy, startWithTopic, stopMs, topic } from './stopping-cluster.ts'
 
@@ -160,6 +161,49 @@ t.test('a refusal does not wait for the successor if later batches could overtak
     await stopped
     t.equal(errorName(row?.errorCode ?? 0), 'NOT_LEADER_OR_FOLLOWER')
     t.equal(waits().length, 0)
+  }),
+)
+
+async function produceTo(client: NodeClient, index: number): Promise<string> {
+  const topicData = [{ name: topic, partitionData: [{ index, records: [batchOf(['x'])] }] }]
+  const { responses } = await client.ask(Produce, { acks: -1, timeoutMs: 30_000, topicData }, 10)
+  return errorName(responses[0]?.partitionResponses[0]?.errorCode ?? -1)
+}
+
+t.test('no refusal for a pipelining producer without idempotence waits behind a commit or a transfer', (t) =>
+  SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+    const { led } = await startWithTopic(cluster, 120)
+    const [pipelining, serial] = [await connectTo(cluster, 1), await connectTo(cluster, 1)]
+    const produceToAll = async () => new Set(await Promise.all(led.map((at) => produceTo(pipelining, at))))
+    t.same(await produceToAll(), new Set(['NONE']))
+    const last = led.at(-1) ?? -1
+    t.equal(await produceTo(serial, last), 'NONE')
+    const transfers = () => cluster.eventsOf(1, 'replica.leader.transfer').length
+    const before = transfers()
+    const stopped = stopMs(cluster, 1)
+    while (transfers() === before) await cluster.pass(1)
+    const [refusals, outcome] = await Promise.all([produceToAll(), produceTo(serial, last)])
+    t.same(refusals, new Set(['NOT_LEADER_OR_FOLLOWER']), 'also for partitions that have not moved yet')
+    t.equal(outcome, 'NONE', 'a producer with one request in flight is still served')
+    const ms = await stopped
+    t.ok(ms < 1000, `the stop is not paced: ${ms} ms`)
+    t.same(cluster.eventsOf(1, 'leadership.kept'), [])
+  }),
+)
+
+t.test('requests for metadata between batches do not make each batch wait for the previous commit', (t) =>
+  SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+    const { led } = await startWithTopic(cluster, 3)
+    const client = await connectTo(cluster, 1)
+    const durationOf = async (batches: number): Promise<number> => {
+      const startMs = cluster.clock.monotonic()
+      const both = () => [produceTo(client, led[0] ?? -1), client.metadata([topic])]
+      await Promise.all(Array.from({ length: batches }, both).flat())
+      return cluster.clock.monotonic() - startMs
+    }
+    await durationOf(1)
+    const [oneMs, manyMs] = [await durationOf(1), await durationOf(20)]
+    t.ok(manyMs < 4 * oneMs, `${oneMs} ms for one batch, and ${manyMs} ms for 20`)
   }),
 )
 
