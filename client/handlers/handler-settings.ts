@@ -21,7 +21,9 @@ export interface DeadLetterOptions {
   /**
    * The delivery after which a record that still fails goes to `topic`, by default 5. In a share group it
    * counts failed attempts, and is the group's share.delivery.count.limit by default and at most. On
-   * Apache Kafka, it counts all deliveries and must be below that limit, by default by one.
+   * Apache Kafka, it counts all deliveries and must be below that limit, by default by one. Unless this option is 1,
+   * `run` fails there if its user may not read the limit, which needs DescribeConfigs on the group, and before Kafka 4.3
+   * also on the cluster.
    */
   readonly deliveriesMax?: number
 }
@@ -41,7 +43,7 @@ export interface HandlerOptions {
   /**
    * The topic for records that are rejected or keep failing. Without this option, a consumer retries such a record
    * without limit, and a share consumer needs the group's own dead-letter topic or `discardFailed`. The client's user
-   * needs Write on the topic, and for a share group without leases also DescribeConfigs on the group. If a dead letter cannot be
+   * needs Write on the topic, and on Apache Kafka also the rights that `DeadLetterOptions` names. If a dead letter cannot be
    * written, the consumer logs why and keeps trying. The record stays unfinished meanwhile, and in a share group it
    * counts towards `concurrency`.
    */

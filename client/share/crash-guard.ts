@@ -5,7 +5,7 @@
  * alone, but the next fetch could acquire the record that caused the crashes, or further victims.
  */
 import { partitionKey } from '../consumer/topic-names.ts'
-import { type GroupConfigCache, limitDefault } from './group-configs.ts'
+import { type GroupConfigCache, limitMin } from './group-configs.ts'
 import type { RecordLock } from './record-lock.ts'
 
 const rememberedMax = 10_000
@@ -49,7 +49,8 @@ export class CrashGuard {
 
   async #guardIfLast(lock: RecordLock): Promise<void> {
     this.#guarded.add(lock)
-    const limit = (await this.#configs.recent())?.deliveryLimit ?? limitDefault
+    // If the limit is unknown, this delivery may be the last.
+    const limit = (await this.#configs.recent())?.deliveryLimit ?? limitMin
     if (lock.record.deliveryCount >= limit) return
     this.#guarded.delete(lock)
     this.#onResume()

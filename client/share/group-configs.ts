@@ -7,6 +7,8 @@ export const limitConfig = 'share.delivery.count.limit'
 export const topicConfig = 'errors.deadletterqueue.topic.name'
 const backoffConfig = 'lograft.share.backoff.ms'
 export const limitDefault = 5
+/** The lowest delivery limit that Apache Kafka accepts. */
+export const limitMin = 2
 /** How old the configs may be, and how long a caller waits for newer ones. */
 const refreshMs = 1000
 
@@ -31,6 +33,11 @@ export class GroupConfigCache {
   constructor(cluster: Cluster, groupId: string) {
     this.#cluster = cluster
     this.groupId = groupId
+  }
+
+  /** The result of the last read; null if they are unknown. */
+  get cached(): GroupConfigs | null {
+    return this.#configs
   }
 
   /** Returns null if they are unknown. Never rejects: after a failure or a timeout, the previous configs apply. */

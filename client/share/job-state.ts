@@ -127,7 +127,7 @@ export function nextState(state: JobState, event: JobEvent, job: Job, worker: Wo
   const policy = policyOf(job)
   switch (state.name) {
     case 'waiting':
-      if (type === 'turn') return policy.start(job, worker)
+      if (type === 'turn') return policy.start(job)
       if (type === 'lockLost') return { name: 'dropped' }
       if (type === 'deadline' || type === 'isolation' || type === 'shutdown')
         return policy.stopWaiting(type, job)
@@ -245,7 +245,7 @@ function givenBack(cause?: unknown): JobState {
 
 /** The transitions that depend on the kind of lock. null keeps the job in its state. */
 interface LockPolicy {
-  start(job: Job, worker: WorkerFacts): JobState
+  start(job: Job): JobState
   stopWaiting(reason: 'deadline' | 'isolation' | 'shutdown', job: Job): JobState | null
   retry(cause: unknown, delayMs: number, mayWaitHere: boolean): JobState
   postpone(cause: PostponeRecord, nowMs: number, mayWaitHere: boolean): JobState
@@ -275,9 +275,8 @@ const leasePolicy: LockPolicy = {
 
 /** The broker counts every delivery of a plain lock as an attempt, and accepts no delay. Jobs therefore wait here. */
 const plainLockPolicy: LockPolicy = {
-  // The first attempt is never the last, because the limit is at least 2. The option `deadLetter` has its own limit.
-  start: ({ attempt }, { deadLetters }) =>
-    attempt > 1 && deadLetters === null ? { name: 'preparing' } : decoding,
+  // The group's limit is at least 2, so it does not affect the first attempt.
+  start: ({ attempt }) => (attempt > 1 ? { name: 'preparing' } : decoding),
   stopWaiting(reason, { attempt, loss }) {
     if (reason === 'isolation') return null
     // A redelivered job gets a handler even at a shutdown, because this delivery may be its last.

@@ -1,11 +1,13 @@
 /** Fits the `deadLetter` option of a share consumer to its group's delivery limit and dead-letter topic. */
+import type { ErrorName } from '../../src/base/error-codes.ts'
+import { describeConfigs } from '../admin/admin-configs.ts'
 import { isLograft } from '../admin/admin-features.ts'
-import { InvalidArgument } from '../base/errors.ts'
+import { asKafkaError, BrokerRefused, InvalidArgument } from '../base/errors.ts'
 import type { FailureDescription } from '../base/failure.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { type CreateProducer, DeadLetters } from '../handlers/dead-letters.ts'
 import type { DeadLetterOptions } from '../handlers/handler-settings.ts'
-import { type GroupConfigCache, limitConfig, limitDefault, topicConfig } from './group-configs.ts'
+import { type GroupConfigCache, limitConfig, limitMin, topicConfig } from './group-configs.ts'
 import type { RecordLock } from './record-lock.ts'
 
 export class ShareDeadLetters {
@@ -15,18 +17,21 @@ export class ShareDeadLetters {
   readonly #options: DeadLetterOptions
   #hasWarned = false
 
-  /** @throws KafkaError; InvalidArgument when the group's delivery limit is too low */
+  /** @throws KafkaError, also if the group's delivery limit is needed and cannot be read; InvalidArgument if it is too low */
   static async open(
     cluster: Cluster,
     createProducer: CreateProducer,
     configs: GroupConfigCache,
     options: DeadLetterOptions,
   ): Promise<ShareDeadLetters> {
-    const { groupId } = configs
-    const limit = (await configs.read())?.deliveryLimit ?? null
-    const hasLeases = await isLograft(cluster)
-    const deliveriesMax = deliveriesMaxOf(cluster, groupId, options, limit, hasLeases)
-    const copies = await DeadLetters.open(cluster, createProducer, groupId, options.topic, deliveriesMax)
+    const deliveriesMax = await deliveriesMaxOf(cluster, configs, options)
+    const copies = await DeadLetters.open(
+      cluster,
+      createProducer,
+      configs.groupId,
+      options.topic,
+      deliveriesMax,
+    )
     return new ShareDeadLetters(cluster, copies, configs, options)
   }
 
@@ -48,8 +53,9 @@ export class ShareDeadLetters {
 
   /** The attempt after which a record that still fails is copied. */
   attemptsMaxOf({ lease }: Pick<RecordLock, 'lease'>): number {
-    if (lease === null) return this.#copies.deliveriesMax
-    return Math.min(this.#options.deliveriesMax ?? Infinity, lease.deliveryLimit)
+    if (lease !== null) return Math.min(this.#options.deliveriesMax ?? Infinity, lease.deliveryLimit)
+    // The group's limit may have been lowered since the start.
+    return Math.min(this.#copies.deliveriesMax, (this.#configs.cached?.deliveryLimit ?? Infinity) - 1)
   }
 
   /**
@@ -95,26 +101,45 @@ export class ShareDeadLetters {
  * The attempts of a plain lock. If its consumer dies before it has copied the record to the dead-letter topic, the record
  * needs a delivery left. A lease needs none, because a crash uses no attempt.
  */
-function deliveriesMaxOf(
+async function deliveriesMaxOf(
   cluster: Cluster,
-  groupId: string,
+  configs: GroupConfigCache,
   options: DeadLetterOptions,
-  limit: number | null,
-  hasLeases: boolean,
-): number {
-  const { deliveriesMax = (limit ?? limitDefault) - 1 } = options
-  if (limit !== null && deliveriesMax > limit - (hasLeases ? 0 : 1)) {
+): Promise<number> {
+  const { groupId } = configs
+  const group = await configs.read()
+  const hasLeases = await isLograft(cluster)
+  // A lease names its limit, and a single delivery is below every limit.
+  if (options.deliveriesMax === limitMin - 1 || (group === null && hasLeases)) return limitMin - 1
+  if (group === null) throw unknownLimit(groupId, 'GROUP_AUTHORIZATION_FAILED', 'group')
+  const limit = group.deliveryLimit ?? (await brokerLimitOf(cluster, groupId))
+  const { deliveriesMax = limit - 1 } = options
+  if (deliveriesMax > limit - (hasLeases ? 0 : 1)) {
     throw new InvalidArgument(
       `deadLetter.deliveriesMax (${deliveriesMax}) must ${hasLeases ? 'not exceed' : 'be below'} ${limitConfig} of group ${groupId} (${limit}), ` +
         'or the group could discard a record before it is copied: lower the one or raise the other',
     )
   }
-  if (limit === null && !hasLeases && options.deliveriesMax === undefined) {
-    cluster.settings.logger.warn(
-      { groupId },
-      `share consumer: ${limitConfig} of group ${groupId} cannot be read and is assumed to be ${limitDefault}; with a ` +
-        'lower limit, records miss the dead-letter topic: set deadLetter.deliveriesMax, or allow DescribeConfigs',
-    )
-  }
   return deliveriesMax
+}
+
+/** Before Kafka 4.3, the delivery limit is only a setting of the brokers. */
+async function brokerLimitOf(cluster: Cluster, groupId: string): Promise<number> {
+  const { brokers } = await cluster.retry('brokers', () => cluster.metadata.fetch([], false))
+  const broker = { type: 'broker', name: String(brokers[0]?.nodeId) } as const
+  const [entry] = await describeConfigs(cluster, broker, [`group.${limitConfig}`]).catch((error: unknown) => {
+    if (asKafkaError(error).code === 'CLUSTER_AUTHORIZATION_FAILED') return []
+    throw error
+  })
+  if (!entry?.value) throw unknownLimit(groupId, 'CLUSTER_AUTHORIZATION_FAILED', 'cluster')
+  return Number(entry.value)
+}
+
+function unknownLimit(groupId: string, code: ErrorName, resource: 'group' | 'cluster'): BrokerRefused {
+  return new BrokerRefused(
+    code,
+    `group ${groupId}`,
+    `without DescribeConfigs on the ${resource} its delivery limit is unknown, so it could discard a record before deadLetter copies it`,
+    `allow this user DescribeConfigs on the ${resource}, or set deadLetter.deliveriesMax to 1, which never retries`,
+  )
 }

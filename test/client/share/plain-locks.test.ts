@@ -5,6 +5,7 @@ import t from 'tap'
 import { type JobHandler, PostponeRecord, type ShareHandler } from '../../../client/client.ts'
 import { errorCode } from '../../../src/base/error-codes.ts'
 import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
+import { DescribeConfigs } from '../../../src/protocol/apis/describe-configs.ts'
 import { ShareAcknowledge } from '../../../src/protocol/apis/share-acknowledge.ts'
 import { ShareFetch } from '../../../src/protocol/apis/share-fetch.ts'
 import { levelFeatureName } from '../../../src/protocol/apis/update-features.ts'
@@ -89,25 +90,88 @@ t.test('a refused renewal aborts the handler, and the record comes again', async
   })
 })
 
-t.test('a member that may not read the delivery limit warns, and assumes the default', async (t) => {
-  await simulated({ topics: ['jobs', 'dead'] }, async ({ cluster, client, logged, send, until }) => {
-    await send(1)
-    cluster.faults.failRequests({ api: 'DescribeConfigs', error: 'GROUP_AUTHORIZATION_FAILED' })
-    const { results } = work(client, () => Promise.reject(new Error('never')), {
-      deadLetter: { topic: 'dead' },
+/** Like `withoutLeases`, for a user without DescribeConfigs on its group. */
+function withoutGroupConfigs(): Interceptor {
+  const interceptor = withoutLeases()
+  const denial = { errorCode: errorCode('GROUP_AUTHORIZATION_FAILED'), configs: [] }
+  interceptor.on(DescribeConfigs, async (_, forward) => {
+    const response = await forward()
+    const results = response.results.map((row) => (row.resourceName === 'g' ? { ...row, ...denial } : row))
+    return { ...response, results }
+  })
+  return interceptor
+}
+
+const deadLetter = { topic: 'dead' }
+
+t.test(
+  'a member that may not read the delivery limit is refused, unless no limit can be too low',
+  async (t) => {
+    await simulated({}, async ({ cluster, client, connect, logged, send, until }) => {
+      await configure(client, 0, 2)
+      await send(1)
+      const worker = connect('worker', { transport: withoutGroupConfigs().transport })
+      for (const more of [{}, { deliveriesMax: 2 }]) {
+        const { running } = work(worker, fail, { deadLetter: { ...deadLetter, ...more } })
+        await t.rejects(running, {
+          code: 'GROUP_AUTHORIZATION_FAILED',
+          advice: /DescribeConfigs on the group.*deliveriesMax to 1/,
+        })
+      }
+      const { results } = work(worker, fail, { deadLetter: { ...deadLetter, deliveriesMax: 1 } })
+      await until(() => results.length === 1)
+      t.same(results, ['0#1 rejected'])
+      t.match(logged.join('\n'), /if it is set, a failed record gets a second dead letter from the broker/)
+      t.equal((await cluster.records('dead')).length, 1)
     })
-    await until(() => results.length === 4)
-    t.same(results, ['0#1 released', '0#2 released', '0#3 released', '0#4 rejected'])
-    t.match(logged[0], /share.delivery.count.limit of group g cannot be read and is assumed to be 5/)
-    t.match(logged.join('\n'), /if it is set, a failed record gets a second dead letter from the broker/)
+  },
+)
+
+t.test("where groups have no delivery limit, as on Kafka 4.2, the broker's applies", async (t) => {
+  const settings = { 'group.share.delivery.count.limit': 3 }
+  await simulated({ settings }, async ({ cluster, connect, send, until }) => {
+    await send(1)
+    let isDenied = true
+    const interceptor = withoutLeases()
+    interceptor.on(DescribeConfigs, async (_, forward) => {
+      const response = await forward()
+      const results = response.results.map((row) => ({
+        ...row,
+        configs: row.configs.filter(({ name }) => name !== 'share.delivery.count.limit'),
+        ...(isDenied && row.resourceType === 4 && { errorCode: errorCode('CLUSTER_AUTHORIZATION_FAILED') }),
+      }))
+      return { ...response, results }
+    })
+    const worker = connect('worker', { transport: interceptor.transport })
+    await t.rejects(work(worker, fail, { deadLetter }).running, {
+      code: 'CLUSTER_AUTHORIZATION_FAILED',
+      advice: /DescribeConfigs on the cluster.*deliveriesMax to 1/,
+    })
+    isDenied = false
+    const { results } = work(worker, fail, { deadLetter })
+    await until(() => results.length === 2)
+    t.same(results, ['0#1 released', '0#2 rejected'])
+    t.equal((await cluster.records('dead')).length, 1)
+  })
+})
+
+t.test('a running member follows a delivery limit that is lowered', async (t) => {
+  await simulated({}, async ({ cluster, client, send, until }) => {
+    const { worker, results } = work(client, fail, { deadLetter })
+    await until(() => worker.assignment.length > 0)
+    await configure(client, 0, 2)
+    await send(1)
+    await until(() => results.length === 2)
+    t.same(results, ['0#1 released', '0#2 rejected'])
     t.equal((await cluster.records('dead')).length, 1)
   })
 })
 
 t.test('a job that ends its worker takes no other job to the delivery limit', async (t) => {
-  for (const [limit, partitions] of [
-    [5, 1],
-    [3, 3],
+  for (const [limit, partitions, broker] of [
+    [5, 1, withoutLeases],
+    [3, 3, withoutLeases],
+    [3, 3, withoutGroupConfigs],
   ] as const) {
     await simulated({ topics: [{ name: 'jobs', partitions }] }, async ({ client, connect, send, sleep }) => {
       await configure(client, 1000, limit)
@@ -119,7 +183,8 @@ t.test('a job that ends its worker takes no other job to the delivery limit', as
           if (String(value) === '3') void crash()
           return sleep(200)
         }
-        const { worker, results, running } = work(connect(), handler, { concurrency: 10 })
+        const own = connect('worker', { transport: broker().transport })
+        const { worker, results, running } = work(own, handler, { concurrency: 10 })
         // A crashed member keeps its partitions until its session expires.
         await Promise.race([running, sleep('60s')])
         all.push(...results)
@@ -127,7 +192,7 @@ t.test('a job that ends its worker takes no other job to the delivery limit', as
       t.equal(
         all.filter((result) => result.endsWith('accepted')).length,
         9,
-        `limit ${limit}, ${partitions} partitions`,
+        `limit ${limit}, ${partitions} partitions, ${broker.name}`,
       )
     })
   }
