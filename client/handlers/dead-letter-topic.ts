@@ -9,17 +9,14 @@ import { alterConfigs, type ConfigEntry, describeConfigs, ownConfigsOf } from '.
 import { featureLevelOf } from '../admin/admin-features.ts'
 import { createTopics } from '../admin/admin-topics.ts'
 import { type Configs, deadLetterBytesMax, unless } from '../admin/queue-parts.ts'
-import { asKafkaError, KafkaError } from '../base/errors.ts'
+import { asKafkaError, BrokerRefused, KafkaError } from '../base/errors.ts'
 import type { Cluster, RequestTarget } from '../connection/cluster.ts'
 
 const keeping = { [keepPendingConfig]: 'true' }
 const unlimited = { 'retention.ms': '-1', 'retention.bytes': '-1' }
 const sizeLimit = { 'max.message.bytes': String(deadLetterBytesMax) }
 
-type Verdict =
-  | { readonly state: 'ready' | 'compacted' }
-  | { readonly state: 'unknown'; readonly cause: KafkaError }
-  | Unprotected
+type Verdict = { readonly state: 'ready' | 'compacted' } | Unprotected
 
 interface Unprotected {
   readonly state: 'unprotected'
@@ -31,22 +28,21 @@ interface Unprotected {
 }
 
 /**
- * Resolves with the id of the prepared topic, or with null if a broker of lograft has not told its configs.
- * @throws KafkaError INVALID_CONFIG if the topic would lose dead letters; another if it is missing and cannot be created
+ * Resolves with the id of the prepared topic.
+ * @throws KafkaError INVALID_CONFIG if the topic would lose dead letters; another if its configs cannot be read, or if it
+ * is missing and cannot be created
  */
-export async function prepareDeadLetterTopic(cluster: Cluster, topic: string): Promise<string | null> {
+export async function prepareDeadLetterTopic(cluster: Cluster, topic: string): Promise<string> {
   const [level, { errors }] = await Promise.all([
     featureLevelOf(cluster, 'any'),
     cluster.retry(`topic ${topic}`, () => cluster.metadata.refresh([topic])),
   ])
-  const isCreated =
-    errors.get(topic) === 'UNKNOWN_TOPIC_OR_PARTITION' && (await create(cluster, topic, level))
+  if (errors.get(topic) === 'UNKNOWN_TOPIC_OR_PARTITION') await create(cluster, topic, level)
   const { topicId } = await cluster.topic(topic)
-  if (isCreated) return topicId
+  // A new topic is inspected too, so that a missing right shows at the first start and not at a restart.
   let verdict = await inspect(cluster, topic, level, 'any')
   // Any other broker may not have seen the last change of the configs yet.
-  if (verdict.state === 'compacted' || verdict.state === 'unprotected')
-    verdict = await inspect(cluster, topic, level, 'controller')
+  if (verdict.state !== 'ready') verdict = await inspect(cluster, topic, level, 'controller')
   if (verdict.state === 'compacted')
     throw new KafkaError(
       'INVALID_CONFIG',
@@ -54,19 +50,13 @@ export async function prepareDeadLetterTopic(cluster: Cluster, topic: string): P
       { advice: `name a different topic, or run ${commandFor(topic, { 'cleanup.policy': 'delete' })}` },
     )
   if (verdict.state === 'unprotected') await protect(cluster, topic, verdict)
-  if (verdict.state !== 'unknown' || level === 0) return topicId
-  cluster.delays.warn(
-    { code: verdict.cause.code, topic },
-    `consumer: it is unknown whether topic ${topic} keeps dead letters: ${verdict.cause.message}`,
-  )
-  return null
+  return topicId
 }
 
-/** Returns false if the topic exists by now. */
-async function create(cluster: Cluster, name: string, level: number): Promise<boolean> {
+async function create(cluster: Cluster, name: string, level: number): Promise<void> {
   const retention = level >= keepPendingSinceLevel ? keeping : unlimited
   const configs = { 'cleanup.policy': 'delete', ...sizeLimit, ...retention }
-  return (await unless('TOPIC_ALREADY_EXISTS', createTopics(cluster, [{ name, configs }], {}))) !== null
+  await unless('TOPIC_ALREADY_EXISTS', createTopics(cluster, [{ name, configs }], {}))
 }
 
 async function inspect(cluster: Cluster, name: string, level: number, from: RequestTarget): Promise<Verdict> {
@@ -76,11 +66,17 @@ async function inspect(cluster: Cluster, name: string, level: number, from: Requ
       level,
     )
   } catch (error) {
-    return { state: 'unknown', cause: finalError(cluster, error) }
+    if (asKafkaError(error).code !== 'TOPIC_AUTHORIZATION_FAILED') throw error
+    throw new BrokerRefused(
+      'TOPIC_AUTHORIZATION_FAILED',
+      `topic ${name}`,
+      'this user may not read its configs, so it is unknown whether it keeps dead letters',
+      'allow this user Write on the topic, and on Apache Kafka or brokers of 0.10 also DescribeConfigs',
+    )
   }
 }
 
-/** @param level 0 for Apache Kafka, where the retention of an existing topic is left to its owner */
+/** @param level 0 for Apache Kafka */
 function verdictOf(entries: readonly ConfigEntry[], level: number): Verdict {
   const values = new Map(entries.map(({ name, value }) => [name, value ?? '']))
   const own = ownConfigsOf(entries)
@@ -90,13 +86,13 @@ function verdictOf(entries: readonly ConfigEntry[], level: number): Verdict {
   const keep = values.get(keepPendingConfig)
   const isDecided =
     keep === 'auto' ? own['errors.deadletterqueue.group.enable'] === 'true' : keep !== undefined
-  if (level === 0 || isDecided || own[queueConfig] === 'true') return { state: 'ready' }
+  if (isDecided || own[queueConfig] === 'true') return { state: 'ready' }
   const limits = Object.entries(unlimited).filter(
     ([name]) => policy.includes('delete') && Number(values.get(name)) >= 0,
   )
   if (level >= keepPendingSinceLevel)
     return { state: 'unprotected', protection: keeping, expires: limits.length > 0, own }
-  // At these levels, a limit on the topic itself is the only way to choose that dead letters expire.
+  // At lower levels and on Apache Kafka, a limit on the topic itself is the only way to choose that dead letters expire.
   const inherited = limits.filter(([name]) => own[name] === undefined)
   if (inherited.length === 0) return { state: 'ready' }
   return { state: 'unprotected', protection: Object.fromEntries(inherited), expires: true, own }
@@ -108,7 +104,9 @@ async function protect(cluster: Cluster, name: string, { protection, expires, ow
   try {
     await alterConfigs(cluster, { type: 'topic', name }, configs, {}, ifAbsent)
   } catch (error) {
-    const cause = finalError(cluster, error)
+    cluster.scope.throwIfCancelled()
+    const cause = asKafkaError(error)
+    if (cause.retriable) throw cause
     if (!expires) return
     const choice =
       keepPendingConfig in protection ? `${keepPendingConfig}=false` : 'a limit on the topic itself'
@@ -119,14 +117,6 @@ async function protect(cluster: Cluster, name: string, { protection, expires, ow
       { cause, advice: `run that command, or let them expire by setting ${choice}` },
     )
   }
-}
-
-/** Throws an error after which the same call may succeed, and returns any other. */
-function finalError(cluster: Cluster, thrown: unknown): KafkaError {
-  cluster.scope.throwIfCancelled()
-  const error = asKafkaError(thrown)
-  if (error.retriable) throw error
-  return error
 }
 
 function commandFor(topic: string, configs: Configs): string {

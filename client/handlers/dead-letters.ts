@@ -31,13 +31,13 @@ export class DeadLetters {
   readonly #topic: string
   readonly #producer: RecordSender
   /**
-   * The id that the dead-letter topic had when it was last checked or configured to keep its records; null if its
-   * configs could not be read. A different id means that the topic was created again, and must be prepared again.
+   * The id that the dead-letter topic had when it was last checked or configured to keep its records.
+   * A different id means that the topic was created again, and must be prepared again.
    */
-  #preparedId: string | null = null
-  #preparing: Promise<string | null> | null = null
+  #preparedId = ''
+  #preparing: Promise<string> | null = null
 
-  /** @throws KafkaError when the topic would lose dead letters, or is missing and cannot be created */
+  /** @throws KafkaError when the topic may lose dead letters, or is missing and cannot be created */
   static async open(
     cluster: Cluster,
     createProducer: CreateProducer,

@@ -14,8 +14,9 @@ import type { FailureHook } from './failure-hook.ts'
  */
 export interface DeadLetterOptions {
   /**
-   * The consumer creates it if it is missing. On lograft, its records do not expire until they are replayed or dismissed:
-   * `run` configures the topic for that, or fails with INVALID_CONFIG if its user may not.
+   * The consumer creates it if it is missing. Its records do not expire until they are replayed or dismissed: `run`
+   * configures the topic for that, or fails with INVALID_CONFIG if its user may not. On Apache Kafka, it lifts the
+   * retention limits that are not set on the topic itself, and fails without DescribeConfigs on the topic.
    */
   readonly topic: string
   /**

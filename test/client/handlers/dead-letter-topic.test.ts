@@ -3,11 +3,14 @@
 import t from 'tap'
 import { Client, RejectRecord } from '../../../client/client.ts'
 import { onGroup, onTopic } from '../../../src/protocol/acl.ts'
+import { DescribeConfigs } from '../../../src/protocol/apis/describe-configs.ts'
 import { letterStorageConfigs } from '../../../src/protocol/queues.ts'
 import { Queue } from '../../broker/dead-letters/queue.ts'
 import { passwordOf, SecuredBrokers } from '../../services/http/access/secured.ts'
 import { contentsOf } from '../../support/dead-letters.ts'
 import { whole } from '../../support/whole.ts'
+import { withoutLeases } from '../share/work.ts'
+import { simulated } from '../simulated.ts'
 
 const keep = 'lograft.dead.letters.keep'
 const reject = () => Promise.reject(new RejectRecord('no'))
@@ -81,3 +84,40 @@ for (const featureLevelMax of [9, 10]) {
     }),
   )
 }
+
+for (const broker of ['lograft', 'Kafka'])
+  t.test(`on ${broker}, a topic whose configs are withheld is refused, even if run has created it`, (t) =>
+    simulated({ topics: ['jobs', 'dead'] }, async ({ cluster, connect }) => {
+      const client = connect('worker', broker === 'Kafka' ? { transport: withoutLeases().transport } : {})
+      cluster.faults.failRequests({ api: 'DescribeConfigs', error: 'TOPIC_AUTHORIZATION_FAILED' })
+      for (const topic of ['dead', 'missing'])
+        await t.rejects(run(client, topic), { code: 'TOPIC_AUTHORIZATION_FAILED', advice: /DescribeConfigs/ })
+    }),
+  )
+
+t.test('on Kafka, letters expire only by a limit that is set on their topic', (t) =>
+  simulated(
+    {
+      topics: ['jobs', 'plain', { name: 'chosen', configs: { 'retention.ms': '1000' } }],
+    },
+    async ({ connect }) => {
+      const kafka = withoutLeases()
+      kafka.on(DescribeConfigs, async (_, forward) => {
+        const response = await forward()
+        const results = response.results.map((row) => ({
+          ...row,
+          configs: row.configs.filter(({ name }) => name !== keep),
+        }))
+        return { ...response, results }
+      })
+      const client = connect('worker', { transport: kafka.transport })
+      for (const [name, value] of Object.entries({ plain: '-1', chosen: '1000' })) {
+        await run(client, name)
+        t.match(
+          await client.admin().describeConfigs({ type: 'topic', name }, ['retention.ms']),
+          whole([{ value }]),
+        )
+      }
+    },
+  ),
+)

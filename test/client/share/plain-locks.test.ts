@@ -4,31 +4,12 @@ import { once } from 'node:events'
 import t from 'tap'
 import { type JobHandler, PostponeRecord, type ShareHandler } from '../../../client/client.ts'
 import { errorCode } from '../../../src/base/error-codes.ts'
-import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
 import { DescribeConfigs } from '../../../src/protocol/apis/describe-configs.ts'
 import { ShareAcknowledge } from '../../../src/protocol/apis/share-acknowledge.ts'
-import { ShareFetch } from '../../../src/protocol/apis/share-fetch.ts'
-import { levelFeatureName } from '../../../src/protocol/apis/update-features.ts'
 import { whole } from '../../support/whole.ts'
-import { Interceptor } from '../interceptor.ts'
+import type { Interceptor } from '../interceptor.ts'
 import { simulated as simulatedLograft } from '../simulated.ts'
-import { configure, fail, work } from './work.ts'
-
-/** Hides that the broker is lograft, and drops the request for leases, which Kafka ignores. */
-function withoutLeases(): Interceptor {
-  const interceptor = new Interceptor()
-  interceptor.on(ApiVersions, async (_, forward) => {
-    const response = await forward()
-    const isKafkas = ({ name }: { name: string }) => name !== levelFeatureName
-    return {
-      ...response,
-      supportedFeatures: response.supportedFeatures.filter(isKafkas),
-      finalizedFeatures: response.finalizedFeatures.filter(isKafkas),
-    }
-  })
-  interceptor.on(ShareFetch, (request, forward) => forward({ ...request, wantsLeases: false }))
-  return interceptor
-}
+import { configure, fail, withoutLeases, work } from './work.ts'
 
 const simulated: typeof simulatedLograft = (options, scenario) =>
   simulatedLograft(options, (stage) => {

@@ -1,7 +1,11 @@
 /** Workers of the group 'g' on the topic 'jobs'. */
 import { defaultTransport, type Stream, type Transport } from '../../../client/base/transport.ts'
 import type { Acknowledgement, Client, JobHandler, ShareConsumerOptions } from '../../../client/client.ts'
+import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
+import { ShareFetch } from '../../../src/protocol/apis/share-fetch.ts'
+import { levelFeatureName } from '../../../src/protocol/apis/update-features.ts'
 import { summary } from '../contract/share-groups.ts'
+import { Interceptor } from '../interceptor.ts'
 import type { Stage } from '../simulated.ts'
 
 export function work(client: Client, handler: JobHandler, options: Partial<ShareConsumerOptions> = {}) {
@@ -49,6 +53,22 @@ export function fragile({ connect }: Stage) {
     void client.close({ timeoutMs: 0 }).catch(() => {})
   }
   return { client, transport, reset, crash }
+}
+
+/** Hides that the broker is lograft, and drops the request for leases, which Kafka ignores. */
+export function withoutLeases(): Interceptor {
+  const interceptor = new Interceptor()
+  interceptor.on(ApiVersions, async (_, forward) => {
+    const response = await forward()
+    const isKafkas = ({ name }: { name: string }) => name !== levelFeatureName
+    return {
+      ...response,
+      supportedFeatures: response.supportedFeatures.filter(isKafkas),
+      finalizedFeatures: response.finalizedFeatures.filter(isKafkas),
+    }
+  })
+  interceptor.on(ShareFetch, (request, forward) => forward({ ...request, wantsLeases: false }))
+  return interceptor
 }
 
 export const fail = () => Promise.reject(new Error('no luck'))
