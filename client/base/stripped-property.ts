@@ -26,18 +26,21 @@ export interface CheckedValue {
   readonly output: unknown
 }
 
-/** Yields inputs for the check, and gets each one's output, or `refused`. */
+/**
+ * A search yields inputs, and is resumed with the check's output for each, or with `refused` if the check threw. It is
+ * a generator so that the same code serves synchronous and asynchronous checks.
+ */
 type Search = Generator<unknown, Path | undefined, unknown>
 
 const refused = Symbol('refused')
-/** A name and a value that no check knows. */
+/** A sentinel that no schema declares. It serves as the name of an unknown property, and as a replacement value. */
 const probe = 'lograft.probe'
-/** Each probed property costs up to two runs of the check. */
+/** The most properties that `searchByEffect` tests in one value. Each costs up to two runs of the check. */
 const probedMax = 100
 
 /**
- * Returns the path of a property that the check neither returns nor uses, or null. A transform uses what it renames, so
- * the check runs again if its output lacks a property.
+ * Returns the path of a property that the check neither returns nor uses, or null. A property that is missing from the
+ * output may have been renamed by a transform, so the check then runs again to show whether it uses the property.
  */
 export function findStripped(value: CheckedValue): Awaitable<string | null> {
   const missing: Path[] = []
@@ -45,22 +48,26 @@ export function findStripped(value: CheckedValue): Awaitable<string | null> {
   return missing.length === 0 ? null : runSearch(search(value, missing), value.check)
 }
 
+/** Runs the check with getters on the missing properties. A property that it never reads is stripped. */
 function* search(value: CheckedValue, missing: readonly Path[]): Search {
   const unread = new Set(missing)
   const observed = value.newInput()
   for (const path of missing) observe(holderOf(observed, path), nameOf(path), () => unread.delete(path))
   const output = yield observed
-  // The check has accepted the value, so it must have objected to the getters.
+  // The check accepted the same data before, so it rejects getters, and this run proves nothing.
   if (output === refused) return undefined
-  // The output may hold a part of the input in a different place.
+  // The check may have moved an input object into its output unread. Reading the output triggers those getters.
   readAll(output)
   const [first] = unread
   return first ?? (yield* searchByEffect(value, missing))
 }
 
-/** A check that copies its input reads every property, so only its output tells which of them it uses. */
+/**
+ * A check that copies its input triggers every getter. For such a check, a property is stripped if neither deleting it
+ * nor replacing its value changes the output.
+ */
 function* searchByEffect({ newInput, output }: CheckedValue, missing: readonly Path[]): Search {
-  // Only a check that reads an unknown property and then drops it is such a check.
+  // An added property detects copying: the check reads it, although no schema declares it, and the output stays the same.
   const copied = new Set<Container>()
   const extended = newInput()
   const holders = missing.map((path) => holderOf(extended, path))
@@ -70,13 +77,13 @@ function* searchByEffect({ newInput, output }: CheckedValue, missing: readonly P
   }
   if (!isDeepStrictEqual(yield extended, output)) return undefined
   const suspects = missing.filter((_, at) => copied.has(holders[at] as Container))
-  // The items of a list are checked alike, so one stands for all.
+  // Paths that differ only in array indexes are tested once, so the number of runs does not grow with an array's length.
   const byShape = new Map(suspects.map((path) => [path.join('.').replace(/\b\d+\b/g, ''), path]))
   for (const path of byShape.values().take(probedMax)) {
     const without = newInput()
     delete holderOf(without, path)[nameOf(path)]
     if (!isDeepStrictEqual(yield without, output)) continue
-    // The value may have been the property's default.
+    // Deleting a used property also changes nothing if its value equals its default, so a different value is tried.
     const changed = newInput()
     holderOf(changed, path)[nameOf(path)] = probe
     if (isDeepStrictEqual(yield changed, output)) return path
@@ -84,7 +91,7 @@ function* searchByEffect({ newInput, output }: CheckedValue, missing: readonly P
   return undefined
 }
 
-/** Stays synchronous if the check is. */
+/** Runs the check on each input that the search yields. It returns a promise only if the check does. */
 function runSearch(steps: Search, check: CheckedValue['check'], output?: unknown): Awaitable<string | null> {
   const step = steps.next(output)
   if (step.done === true) return step.value?.join('.') ?? null
@@ -142,7 +149,10 @@ function readAll(root: unknown): void {
   }
 }
 
-/** An instance of a class may keep its input in private fields. Objects of a different realm, as under jest, count. */
+/**
+ * Whether the value is an array or a plain object, also of a different realm, as under jest. Instances of classes are not
+ * compared, because they may keep properties in private fields.
+ */
 function isPlain(value: unknown): value is Container {
   if (typeof value !== 'object' || value === null) return false
   const prototype: unknown = Object.getPrototypeOf(value)

@@ -316,7 +316,8 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
       const bytes = reader.storedBytesOf(key.id) ?? key.bytes
       void reader.encodings?.check(key.bytes, bytes)
       const partition = this.model.partitionOf(bytes, this.#writers.length)
-      // A deleted key counts as new, because another instance may not know the bytes that it had.
+      // A deleted key counts as new: an instance that never read its records may serialize it differently, and so
+      // write it to a different partition.
       const mayBeElsewhere =
         !this.model.hasStringKeys && this.#writers.length > 1 && reader.find(key.id) === undefined
       if (mayBeElsewhere && call.write.isConditional)
