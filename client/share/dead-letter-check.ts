@@ -22,23 +22,32 @@ export function noDeadLetterTopic(groupId: string): BrokerRefused {
   )
 }
 
-/** Passes if the group's configs cannot be read. @throws BrokerRefused INVALID_CONFIG */
+/** @throws BrokerRefused INVALID_CONFIG, or GROUP_AUTHORIZATION_FAILED if neither the client nor a broker can check */
 export async function checkDeadLetters(cluster: Cluster, settings: ShareSettings): Promise<void> {
-  if (needsDeadLetters(settings) && (await cluster.bestEffort((brief) => isKnownToDiscard(brief, settings))))
+  if (needsDeadLetters(settings) && (await discardsFailed(cluster, settings)))
     throw noDeadLetterTopic(settings.groupId)
 }
 
-async function isKnownToDiscard(cluster: Cluster, { groupId, topics }: ShareSettings): Promise<boolean> {
+async function discardsFailed(cluster: Cluster, { groupId, topics }: ShareSettings): Promise<boolean> {
   const features = await describeFeatures(cluster, 'any')
-  const level = findFeatureLevel(features)?.level ?? 0
+  const { level = 0, maxLevel = 0 } = findFeatureLevel(features) ?? {}
   const mayBeQueue = level >= lograftLevelMin && topics.includes(groupId)
   if (level >= brokersCheckSinceLevel || mayBeQueue) return false
   const shareVersion = features.find(({ name }) => name === 'share.version')?.level ?? 0
   // Without share groups, the join fails with the better error.
   if (shareVersion < deadLettersShareVersion) return shareVersion > 0
   const configs = new GroupConfigCache(cluster, groupId)
-  const lacksTopic = async () => (await configs.read())?.hasDeadLetterTopic === false
-  if (!(await lacksTopic())) return false
+  const found = await configs.read()
+  // A broker that supports the level checks the group at the join, even before the cluster has reached it.
+  if (found === null && maxLevel < brokersCheckSinceLevel) {
+    throw new BrokerRefused(
+      'GROUP_AUTHORIZATION_FAILED',
+      `group ${groupId}`,
+      'without DescribeConfigs it is unknown whether it has a dead-letter topic, so failed jobs could be lost',
+      'allow this user DescribeConfigs on the group, or pass discardFailed: true to skip this check',
+    )
+  }
+  if (found?.hasDeadLetterTopic !== false) return false
   await cluster.scope.sleep(propagationMs)
-  return await lacksTopic()
+  return (await configs.read())?.hasDeadLetterTopic !== true
 }

@@ -6,6 +6,7 @@ import { type JobHandler, PostponeRecord, type ShareHandler } from '../../../cli
 import { errorCode } from '../../../src/base/error-codes.ts'
 import { DescribeConfigs } from '../../../src/protocol/apis/describe-configs.ts'
 import { ShareAcknowledge } from '../../../src/protocol/apis/share-acknowledge.ts'
+import { ShareGroupHeartbeat } from '../../../src/protocol/apis/share-group-heartbeat.ts'
 import { whole } from '../../support/whole.ts'
 import type { Interceptor } from '../interceptor.ts'
 import { simulated as simulatedLograft } from '../simulated.ts'
@@ -133,6 +134,31 @@ t.test("where groups have no delivery limit, as on Kafka 4.2, the broker's appli
     await until(() => results.length === 2)
     t.same(results, ['0#1 released', '0#2 rejected'])
     t.equal((await cluster.records('dead')).length, 1)
+  })
+})
+
+t.test('a member does not rely on a dead-letter topic of its group that it cannot confirm', async (t) => {
+  await simulated({}, async ({ connect, send, sleep, until }) => {
+    await send(1)
+    const denied = withoutGroupConfigs()
+    const slow = withoutLeases()
+    slow.on(DescribeConfigs, async (_, forward) => (await Promise.all([forward(), sleep('10s')]))[0])
+    const start = ({ transport }: Interceptor, discardFailed: boolean) => {
+      const worker = connect('worker', { transport })
+      return work(worker, () => {}, { discardFailed })
+    }
+    // Kafka ignores the member's request to check the group.
+    for (const interceptor of [denied, slow])
+      interceptor.on(ShareGroupHeartbeat, (request, forward) =>
+        forward({ ...request, needsDeadLetters: false }),
+      )
+    await t.rejects(start(denied, false).running, {
+      code: 'GROUP_AUTHORIZATION_FAILED',
+      advice: /DescribeConfigs on the group.*discardFailed/,
+    })
+    await t.rejects(start(slow, false).running, { code: 'INVALID_CONFIG' })
+    const { results } = start(denied, true)
+    await until(() => results.length === 1)
   })
 })
 
