@@ -3,7 +3,7 @@
 // @release
 /** The option `deadLetter` on Apache Kafka, for a user who starts with only the rights to read jobs and write letters. */
 import t from 'tap'
-import { Client, type KafkaError } from '../../../client/client.ts'
+import { Client } from '../../../client/client.ts'
 import { standardAuthorizer } from '../../machines/security/acls.ts'
 import { kafkaJars } from '../../support/java.ts'
 import { startApacheKafka } from '../../support/kafka.ts'
@@ -48,7 +48,7 @@ t.test('run names each missing step, and then loses no job', { skip: kafkaJars.s
   await allow('Write', 'Topic', 'dead')
 
   const options = { groupId: 'g', topics: ['jobs'], deadLetter: { topic: 'dead' } }
-  const refuses = (error: Partial<Record<keyof KafkaError, unknown>>) =>
+  const refuses = (error: { code: string; advice?: RegExp; message?: RegExp }) =>
     t.rejects(alice.shareConsumer(options).run(fail), error)
   await refuses({ code: 'GROUP_AUTHORIZATION_FAILED', advice: /DescribeConfigs on the group/ })
   await allow('DescribeConfigs', 'Group', 'g')
