@@ -65,10 +65,16 @@ export const parts: readonly Part[] = [
   },
   { name: 'three-commits', minutes: 5, steps: [{ benchmark: 'everyday', scenarios: ['commits'] }] },
   {
+    name: 'three-acks',
+    minutes: 8,
+    steps: [{ benchmark: 'acks', scenarios: ['three-0', 'three-1', 'three-all'], rounds: 3 }],
+  },
+  {
     name: 'maintenance',
     minutes: 18,
     steps: [{ benchmark: 'production', scenarios: ['day', 'day-compaction', 'day-restart'] }],
   },
+  { name: 'replacement', minutes: 8, steps: [{ benchmark: 'production', scenarios: ['replaced'] }] },
   { name: 'silence', minutes: 2, steps: [{ benchmark: 'failover', scenarios: ['silent'], rounds: 3 }] },
   {
     name: 'neighbors',
