@@ -10,11 +10,18 @@ const sizes: Multiples = ['KiB', 'MiB', 'GiB', 'TiB'].map((suffix, at) => [suffi
 const decimalSizes: Multiples = ['MB', 'GB', 'TB'].map((suffix, at) => [suffix, 1000 ** (at + 2)])
 
 export function declarationText(topics: readonly TopicFields[]): string {
-  const written = topics.map(({ configs, ...topic }) => {
-    const entries = Object.entries(configs).map(([name, value]) => [name, scalarOf(name, value)])
-    return { ...topic, ...(entries.length > 0 && { configs: Object.fromEntries(entries) }) }
-  })
+  const written = topics.map(({ configs, groupConfigs, ...topic }) => ({
+    ...topic,
+    ...(Object.keys(configs).length > 0 && { configs: scalarsOf(configs) }),
+    ...(groupConfigs !== undefined && { groupConfigs: scalarsOf(groupConfigs) }),
+  }))
   return stringify({ topics: written }, { lineWidth: 0, blockQuote: false })
+}
+
+function scalarsOf(configs: Readonly<Record<string, string | null>>): object {
+  return Object.fromEntries(
+    Object.entries(configs).map(([name, value]) => [name, value === null ? null : scalarOf(name, value)]),
+  )
 }
 
 /** YAML would quote a number or a boolean that it gets as text. */

@@ -8,11 +8,13 @@ import { Refused } from '../../base/errors.ts'
 import { hasMachine } from '../../broker/partitions/internal-topics.ts'
 import { plainValue } from '../../config/plain-values.ts'
 import type { Disk } from '../../io/world.ts'
+import { queueConfig } from '../../protocol/queues.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
 import { detectSchemaType, schemaTypeNames } from '../../services/registry/type-detection.ts'
 import { DeclarationError, type FileLine } from './declaration-error.ts'
 import { besideFile, readDeclaredFile } from './declared-files.ts'
 import { type SeedRecord, schemaChoiceKeys, seedRecordsOf } from './seed-records.ts'
+import { isQueue } from './topic-difference.ts'
 import { scalarText, YamlFields } from './yaml-fields.ts'
 import { parseYamlTree, type YamlValue, yamlToJson } from './yaml-tree.ts'
 
@@ -36,11 +38,16 @@ interface DeclaredReference {
   readonly version: number | undefined
 }
 
+/** null stands for a config that is not set on the group. */
+export type GroupConfigs = Readonly<Record<string, string | null>>
+
 export interface TopicFields {
   readonly name: string
   readonly partitions?: number | undefined
   readonly replicationFactor?: number | undefined
   readonly configs: Readonly<Record<string, string>>
+  /** The configs of a queue's group. If this is absent, the group of an existing queue is left as it is. */
+  readonly groupConfigs?: GroupConfigs | undefined
 }
 
 export interface DeclaredTopic extends TopicFields {
@@ -145,6 +152,7 @@ function topicOf(at: YamlValue, subjects: ReadonlySet<string>, disk: Disk): Decl
     'partitions',
     'replicationFactor',
     'configs',
+    'groupConfigs',
     'records',
     ...schemaChoiceKeys,
   ])
@@ -152,6 +160,13 @@ function topicOf(at: YamlValue, subjects: ReadonlySet<string>, disk: Disk): Decl
   const entries = fields.entries('configs')
   const configs = Object.fromEntries(
     entries.map(([config, { value }]) => [config, configText(value, config)]),
+  )
+  const group = fields.get('groupConfigs')
+  if (group !== undefined && !isQueue(configs))
+    throw new DeclarationError(group, `groupConfigs is for queues, so the topic needs ${queueConfig}: true`)
+  const groupEntries = fields.entries('groupConfigs')
+  const groupConfigs = Object.fromEntries(
+    groupEntries.map(([config, { value }]) => [config, groupConfigText(value, config)]),
   )
   const records = seedRecordsOf(name, fields, subjects, disk)
   // The broker would reject the whole batch, which would not tell the line.
@@ -163,13 +178,19 @@ function topicOf(at: YamlValue, subjects: ReadonlySet<string>, disk: Disk): Decl
     partitions: fields.integer('partitions', 1),
     replicationFactor: fields.integer('replicationFactor', 1),
     configs,
-    configLines: new Map(entries.map(([config, { key }]) => [config, key])),
+    ...(group !== undefined && { groupConfigs }),
+    configLines: new Map([...entries, ...groupEntries].map(([config, { key }]) => [config, key])),
     sizeLines: {
       partitions: fields.get('partitions') ?? at,
       replicationFactor: fields.get('replicationFactor') ?? at,
     },
     records,
   }
+}
+
+/** A value that was forgotten must not unset a config, so null has to be written out. */
+function groupConfigText(value: YamlValue, config: string): string | null {
+  return value.kind === 'null' && value.text !== '' ? null : configText(value, config)
 }
 
 function configText(value: YamlValue, config: string): string {

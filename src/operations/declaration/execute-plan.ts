@@ -5,10 +5,11 @@ import { count, named } from '../../base/wording.ts'
 import { OperationFailed } from '../errors.ts'
 import { DeclarationError } from './declaration-error.ts'
 import { type ApplyPlan, type ApplyTarget, encodedSeedsOf, type TopicPlan } from './plan.ts'
+import { alterGroup, withGroupDifference } from './queue-group.ts'
 import { changeSchemas, planSchemas, seedSchemasOf } from './schema-plan.ts'
 import { produceSeeds, seedProducerOptions } from './seed-records.ts'
 import { changeTopic } from './topic-changes.ts'
-import { becomesQueue, differenceOf, isChange } from './topic-difference.ts'
+import { becomesQueue, changesGroup, differenceOf, isChange } from './topic-difference.ts'
 import { readTopicStates } from './topic-states.ts'
 
 /** How long the brokers may take to describe a change. Kafka's do so only some time after the response. */
@@ -47,15 +48,18 @@ export async function executePlan(
       if (isCreated || isFirstStart) await produceSeeds(producer, seeds)
       unseeded.delete(topic.declared.name)
       // This creates the group itself, so that its jobs are counted before the first worker runs.
-      if (becomesQueue(topic)) await admin.createQueue(topic.declared.name)
+      if (becomesQueue(topic)) {
+        await admin.createQueue(topic.declared.name)
+        await alterGroup(admin, topic, { validateOnly: false })
+      }
       done++
     }
     // Queues come last, because each creates its dead-letter topic unless the file has done so.
     await mapConcurrently(
-      changed.filter((topic) => !becomesQueue(topic)),
+      changed.filter((topic) => !changesGroup(topic)),
       change,
     )
-    await mapConcurrently(changed.filter(becomesQueue), change)
+    await mapConcurrently(changed.filter(changesGroup), change)
   } catch (error) {
     if (!(error instanceof DeclarationError || error instanceof KafkaError)) throw error
     throw new OperationFailed(
@@ -90,11 +94,13 @@ async function awaitVisible(
       admin,
       left.map(({ name }) => name),
     )
-    left = left.filter((declared) => {
+    const differences = left.flatMap((declared) => {
       const state = states.get(declared.name) ?? null
       // A user may be allowed to create a topic, but not to describe it.
-      return !(state instanceof KafkaError) && isChange(differenceOf(declared, state, prunes))
+      return state instanceof KafkaError ? [] : differenceOf(declared, state, prunes)
     })
+    const withGroups = await mapConcurrently(differences, (one) => withGroupDifference(admin, one, prunes))
+    left = withGroups.filter(isChange).map(({ declared }) => declared)
     if (left.length === 0) return
     if (clock.monotonic() > deadline)
       throw new OperationFailed(

@@ -15,6 +15,7 @@ import { batchHeaderSize } from '../../records/batch.ts'
 import type { ClusterDeclaration, DeclaredTopic } from './declaration.ts'
 import { DeclarationError } from './declaration-error.ts'
 import { movedKeysWarning, risksOf } from './deletion-risks.ts'
+import { withGroupDifference } from './queue-group.ts'
 import { planSchemas, type SchemaPlan, seedSchemasOf, type TargetRegistry } from './schema-plan.ts'
 import { type EncodedSeed, encodeSeed, type SeedSchema } from './seed-records.ts'
 import { changeTopic } from './topic-changes.ts'
@@ -84,7 +85,7 @@ export async function planDeclaration(
     admin,
     declaration.topics.map(({ name }) => name),
   )
-  const differences = declaration.topics.flatMap((declared) => {
+  const topicDifferences = declaration.topics.flatMap((declared) => {
     const state = lookups.get(declared.name) ?? null
     if (state instanceof KafkaError || isInternalTopic(declared.name))
       return reject(unusable(declared, state)) ?? []
@@ -104,6 +105,12 @@ export async function planDeclaration(
     }
     return difference
   })
+  const differences = await mapConcurrently(topicDifferences, (difference) =>
+    withGroupDifference(admin, difference, options.prunes).catch((error: unknown) => {
+      if (!(error instanceof KafkaError) || error.retriable) throw error
+      return reject(topicError(difference.declared, error)) ?? difference
+    }),
+  )
   const letterTopics = await deadLetterTopicsOf(admin, differences)
   const completed = await withMissingLetterTopics(admin, differences, letterTopics)
   const topics = await mapConcurrently(completed, async (difference): Promise<TopicPlan> => {
@@ -144,16 +151,19 @@ function unusable(declared: DeclaredTopic, lookup: TopicLookup): DeclarationErro
     : topicError(declared, lookup)
 }
 
-/** By queue. The name is empty if only the topic's config was set, and absent if the user may not read it. */
+/**
+ * Maps each existing queue to the name of its dead-letter topic. The name is empty if the queue's group names none. A
+ * queue has no entry if the file changes that name, or if the user may not read the configs of its group.
+ */
 type LetterTopics = ReadonlyMap<string, string>
 
 async function deadLetterTopicsOf(
   admin: Admin,
   differences: readonly TopicDifference[],
 ): Promise<LetterTopics> {
-  const names = differences.flatMap(({ state }) =>
-    state !== null && isQueue(state.configs) ? state.name : [],
-  )
+  const names = differences
+    .filter(({ group }) => group?.changes.some(({ name }) => name === deadLetterConfig) !== true)
+    .flatMap(({ state }) => (state !== null && isQueue(state.configs) ? state.name : []))
   const found = await admin.withCluster(
     (cluster) => configOfEach(cluster, 'group', names, deadLetterConfig),
     'describeConfigs',
@@ -185,7 +195,7 @@ function notesOf(difference: TopicDifference, letterTopics: LetterTopics): strin
   if (declared.records.length > 0) notes.push('the topic exists, so its records in the file are not written')
   if (missingDeadLetterTopic !== undefined)
     notes.push(`its dead-letter topic ${missingDeadLetterTopic} is missing, and is created again`)
-  if (letterTopics.get(state.name) === '')
+  if (letterTopics.get(state.name) === '' && declared.groupConfigs?.[deadLetterConfig] === undefined)
     notes.push(`the queue discards failed jobs, until lograft queue create ${state.name} sets up its group`)
   return notes
 }

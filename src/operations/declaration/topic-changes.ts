@@ -1,10 +1,22 @@
 /** The requests that create or change one topic. Each is first sent as a validation. */
 import { type Admin, type CreatedTopic, KafkaError } from '../../../client/client.ts'
-import { asKafkaError, checkQueueSupported, setUpQueueGroup } from '../../../client/internal.ts'
+import {
+  asKafkaError,
+  checkQueueSupported,
+  deadLetterConfig,
+  setUpQueueGroup,
+} from '../../../client/internal.ts'
 import { queueConfig } from '../../protocol/queues.ts'
 import type { DeclaredTopic } from './declaration.ts'
 import { DeclarationError } from './declaration-error.ts'
-import { becomesQueue, differenceOf, isQueue, type TopicDifference } from './topic-difference.ts'
+import { alterGroup } from './queue-group.ts'
+import {
+  becomesQueue,
+  changesGroup,
+  differenceOf,
+  isQueue,
+  type TopicDifference,
+} from './topic-difference.ts'
 import { sizeConflictOf, topicError } from './topic-rules.ts'
 import { readTopicStates } from './topic-states.ts'
 
@@ -20,11 +32,7 @@ export async function changeTopic(
   let created: CreatedTopic | undefined
   try {
     // The group comes first. A second run would take a topic that is a queue already for a complete one.
-    if (becomesQueue(difference) || difference.missingDeadLetterTopic !== undefined)
-      await admin.withCluster(async (cluster) => {
-        await checkQueueSupported(cluster, name)
-        await setUpQueueGroup(cluster, name, { replicationFactor }, options)
-      }, 'createQueue')
+    if (changesGroup(difference)) await changeGroup(admin, difference, options)
     if (state === null) {
       const own = validateOnly ? declared.configs : configsToCreate(declared)
       const topic = { name, partitions: declared.partitions, replicationFactor, configs: own }
@@ -41,6 +49,22 @@ export async function changeTopic(
       throw topicError(declared, cause, lineOf(declared, code))
     return await changeTopic(admin, await differenceFromEarlyTopic(admin, declared), options)
   }
+}
+
+async function changeGroup(
+  admin: Admin,
+  difference: TopicDifference,
+  options: { readonly validateOnly: boolean },
+): Promise<void> {
+  const { declared, missingDeadLetterTopic, group } = difference
+  const { name, replicationFactor } = declared
+  const deadLetterTopic = group?.changes.find((one) => one.name === deadLetterConfig)?.to || undefined
+  if (becomesQueue(difference) || (missingDeadLetterTopic ?? deadLetterTopic) !== undefined)
+    await admin.withCluster(async (cluster) => {
+      await checkQueueSupported(cluster, name)
+      await setUpQueueGroup(cluster, name, { replicationFactor, deadLetterTopic }, options)
+    }, 'createQueue')
+  await alterGroup(admin, difference, options)
 }
 
 /** A client has created the topic since the plan was made. @throws DeclarationError */

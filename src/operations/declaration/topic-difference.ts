@@ -10,7 +10,7 @@ import { initialPartitionsConfig } from '../../config/topic-table.ts'
 import { listItems } from '../../config/values.ts'
 import { queueConfig } from '../../protocol/queues.ts'
 import type { TopicConfigs } from '../retention/preview.ts'
-import type { DeclaredTopic } from './declaration.ts'
+import type { DeclaredTopic, GroupConfigs } from './declaration.ts'
 import type { TopicState } from './topic-states.ts'
 
 export interface ConfigChange {
@@ -21,6 +21,13 @@ export interface ConfigChange {
   readonly isInherited: boolean
   /** null restores the default. */
   readonly to: string | null
+}
+
+interface GroupDifference {
+  /** null stands for a config that is not set. */
+  readonly changes: readonly Pick<ConfigChange, 'name' | 'from' | 'to'>[]
+  /** The configs that the file omits, that differ from those of a new queue, and that stay. */
+  readonly kept: GroupConfigs
 }
 
 export interface TopicDifference {
@@ -34,6 +41,8 @@ export interface TopicDifference {
   readonly kept: TopicConfigs
   /** The topic that an existing queue's group names for its dead letters, if it was deleted. */
   readonly missingDeadLetterTopic?: string
+  /** Present if the file declares the configs of a queue's group. */
+  readonly group?: GroupDifference
 }
 
 /** @param prunes whether the configs that the file omits go back to their defaults */
@@ -93,8 +102,15 @@ function rowOf(name: string): Row<unknown> | undefined {
   return setting && table[setting]
 }
 
-export function isChange({ state, configs, partitions, missingDeadLetterTopic }: TopicDifference): boolean {
-  return state === null || configs.length > 0 || partitions !== null || missingDeadLetterTopic !== undefined
+export function isChange(difference: TopicDifference): boolean {
+  const { state, configs, partitions } = difference
+  return state === null || configs.length > 0 || partitions !== null || changesGroup(difference)
+}
+
+/** Whether a queue's group or its dead-letter topic has to be created or changed. */
+export function changesGroup(difference: TopicDifference): boolean {
+  const { missingDeadLetterTopic, group } = difference
+  return becomesQueue(difference) || missingDeadLetterTopic !== undefined || (group?.changes.length ?? 0) > 0
 }
 
 export function becomesQueue({ declared, state }: TopicDifference): boolean {

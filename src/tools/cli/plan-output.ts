@@ -11,7 +11,11 @@ import {
 import { count } from './format.ts'
 
 function isWorthShowing(topic: TopicPlan): boolean {
-  return isChange(topic) || topic.notes.length > 0 || Object.keys(topic.kept).length > 0
+  return (
+    isChange(topic) ||
+    topic.notes.length > 0 ||
+    Object.keys({ ...topic.kept, ...topic.group?.kept }).length > 0
+  )
 }
 
 export function planLines({ schemas, topics }: ApplyPlan): string[] {
@@ -34,6 +38,7 @@ function topicLines(topic: TopicPlan): string[] {
       ([name, value]) => `${name}: ${valueText(name, value)} stays; the file omits it`,
     ),
     ...(becomesQueue(topic) ? ['as a queue, it gets a share group and a dead-letter topic'] : []),
+    ...groupLines(topic),
     ...notes,
   ]
   return [
@@ -43,6 +48,19 @@ function topicLines(topic: TopicPlan): string[] {
     ...details.map((line) => `    ${line}`),
     ...risks.map((risk) => `  ! ${risk}`),
   ]
+}
+
+function groupLines({ group }: TopicPlan): string[] {
+  if (group === undefined) return []
+  const text = (name: string, value: string | null) => (value === null ? 'not set' : valueText(name, value))
+  return [
+    ...group.changes.map(
+      ({ name, from, to }) => `${name}: ${from === null ? '' : `${text(name, from)} -> `}${text(name, to)}`,
+    ),
+    ...Object.entries(group.kept).map(
+      ([name, value]) => `${name}: ${text(name, value)} stays; the file omits it`,
+    ),
+  ].map((line) => `group config ${line}`)
 }
 
 function sizeText({ size: { partitions, replicationFactor }, declared: { records } }: TopicPlan): string {
@@ -74,8 +92,12 @@ function schemaJson(change: SchemaChange): object {
     : { subject, action: 'alter', compatibility: { from: change.from, to: change.to } }
 }
 
+function changesJson(changes: readonly Pick<ConfigChange, 'name' | 'from' | 'to'>[]): object {
+  return Object.fromEntries(changes.map(({ name, from, to }) => [name, { from, to }]))
+}
+
 function topicJson(topic: TopicPlan): object {
-  const { declared, state, size, partitions, configs, kept, notes, risks } = topic
+  const { declared, state, size, partitions, configs, kept, group, notes, risks } = topic
   return {
     topic: declared.name,
     action: state === null ? 'create' : isChange(topic) ? 'alter' : 'none',
@@ -83,7 +105,8 @@ function topicJson(topic: TopicPlan): object {
       from: state?.partitions ?? null,
       to: partitions ?? state?.partitions ?? size.partitions ?? null,
     },
-    configs: Object.fromEntries(configs.map(({ name, from, to }) => [name, { from, to }])),
+    configs: changesJson(configs),
+    ...(group !== undefined && { groupConfigs: changesJson(group.changes), groupKept: group.kept }),
     records: state === null ? declared.records.length : 0,
     kept,
     notes,

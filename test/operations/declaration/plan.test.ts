@@ -1,6 +1,7 @@
 // @slow starts a cluster
 import t from 'tap'
 import { changeCount } from '../../../src/operations/declaration/execute-plan.ts'
+import { customGroupConfigs, readGroupConfigs } from '../../../src/operations/declaration/queue-group.ts'
 import { planLines } from '../../../src/tools/cli/plan-output.ts'
 import { whole } from '../../support/whole.ts'
 import { clientFor, clusterFor, valuesOf } from '../../testkit/embedded/fixture.ts'
@@ -168,6 +169,43 @@ t.test("a queue's deleted dead-letter topic is a difference, and is created agai
     1,
     'the file may declare it',
   )
+})
+
+t.test("a queue's group gets the declared configs, and the others stay unless they are pruned", async (t) => {
+  await admin.createQueue('tuned', { attempts: 3, backoffMs: '1m' })
+  const fileWith = (configs: string, ...others: string[]) =>
+    topicsFile(`{ name: tuned, configs: { lograft.queue: true }, groupConfigs: { ${configs} } }`, ...others)
+  const custom = async () => customGroupConfigs('tuned', await readGroupConfigs(admin, 'tuned'))
+  const undeclared = topicsFile('{ name: tuned, configs: { lograft.queue: true } }')
+  t.match(
+    (await plan(undeclared, { prunes: true })).topics,
+    whole([{ group: undefined }]),
+    'a file without the key leaves the group alone',
+  )
+  await admin.deleteTopics(['dlq.tuned'])
+  const file = fileWith(
+    'share.delivery.count.limit: 4, errors.deadletterqueue.topic.name: dlq.late, lograft.share.backoff.jitter: 1',
+    '{ name: dlq.late, partitions: 2 }',
+  )
+  t.strictSame([await apply(file), await apply(file)], [2, 0])
+  t.match(await admin.describeQueue('tuned'), { attempts: 4, backoffMs: 60_000, deadLetterTopic: 'dlq.late' })
+  t.equal((await admin.describeTopics(['dlq.late']))[0]?.partitions.length, 2)
+  await t.rejects(admin.describeTopics(['dlq.tuned']), { code: 'UNKNOWN_TOPIC_OR_PARTITION' })
+  t.strictSame([await apply(fileWith('')), await apply(fileWith(''), { prunes: true })], [0, 1])
+  t.strictSame(await custom(), { 'errors.deadletterqueue.topic.name': 'dlq.late' })
+})
+
+t.test('a mistake in the configs of a group names its line', async (t) => {
+  const queue = 'name: faulty\n  configs: { lograft.queue: true }\n  groupConfigs:\n    '
+  for (const config of ['share.delivery.count.limit: 9999', 'attempts: 3'])
+    t.match(mistakesOf(await plan(topicsFile(queue + config))), whole([/^line 5: .*INVALID_CONFIG/]), config)
+  t.throws(() => plan(topicsFile(`${queue}errors.deadletterqueue.topic.name:`)), /line 5: .*not empty/)
+  t.throws(() => plan(topicsFile('{ name: plain, groupConfigs: {} }')), /line 2: .*needs lograft.queue: true/)
+})
+
+t.test('no config of a new queue counts as custom', async (t) => {
+  await admin.createQueue('fresh')
+  t.strictSame(customGroupConfigs('fresh', await readGroupConfigs(admin, 'fresh')), {})
 })
 
 t.test('after a failure halfway, a second run makes the rest', async (t) => {

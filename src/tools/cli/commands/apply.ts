@@ -111,6 +111,6 @@ async function confirmRisks(target: ApplyTarget, plan: ApplyPlan, flags: ApplyFl
 
 /** Omits the wording of the risks, whose counts change with every record. */
 function outlineOf({ topics, schemas, rejections, conflicts }: ApplyPlan): string {
-  const outlines = topics.map(({ state, risks }) => [state, risks.length > 0])
+  const outlines = topics.map(({ state, group, risks }) => [state, group, risks.length > 0])
   return JSON.stringify([outlines, schemas.changes.length, rejections.length, conflicts.length])
 }

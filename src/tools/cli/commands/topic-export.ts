@@ -1,15 +1,15 @@
 /** `lograft topic export [NAME...]` */
-import { BrokerRefused, KafkaError } from '../../../../client/client.ts'
-import { throwErrors } from '../../../../client/internal.ts'
+import { type Admin, BrokerRefused, KafkaError } from '../../../../client/client.ts'
+import { mapConcurrently, throwErrors } from '../../../../client/internal.ts'
 import { isInternalTopic } from '../../../broker/partitions/internal-topics.ts'
 import type { TopicFields } from '../../../operations/declaration/declaration.ts'
 import { declarationText } from '../../../operations/declaration/declaration-text.ts'
+import { customGroupConfigs, readGroupConfigs } from '../../../operations/declaration/queue-group.ts'
 import { declarableConfigs, isQueue } from '../../../operations/declaration/topic-difference.ts'
 import { readTopicStates, type TopicState } from '../../../operations/declaration/topic-states.ts'
 import { nullIfRefused } from '../../../operations/errors.ts'
 import { schemasTopicName } from '../../../protocol/schemas-topic.ts'
 import { UsageError } from '../errors.ts'
-import { count } from '../format.ts'
 import { printBytes, printJson, printWarning } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
 
@@ -32,19 +32,21 @@ export function runTopicExport(names: readonly string[], flags: ClientFlags): Pr
     }
     // A file that lacks a topic's configs would look complete, so nothing is printed.
     throwErrors(failures)
-    const queues = states.filter(({ configs }) => isQueue(configs)).length
-    if (queues > 0)
-      printWarning(
-        `the file omits the attempts, backoff and dead-letter topic of ${count(queues, 'queue')}, which are configs of a group`,
-      )
     const { shortTopics = [] } = (await nullIfRefused(admin.describeBalancer())) ?? {}
     // In a file, a factor that has yet to grow would become a choice.
     const unchosen = new Set(shortTopics.flatMap(({ topic, growth }) => (growth === 'kept' ? [] : topic)))
-    const topics = states.map((state) =>
-      topicOf(unchosen.has(state.name) ? { ...state, replicationFactors: [] } : state),
-    )
+    const topics = await mapConcurrently(states, async (state) => ({
+      ...topicOf(unchosen.has(state.name) ? { ...state, replicationFactors: [] } : state),
+      ...(isQueue(state.configs) && (await groupOf(admin, state.name))),
+    }))
     return flags.json === true ? printJson({ topics }) : printBytes(Buffer.from(declarationText(topics)))
   })
+}
+
+/** Applying a file gives a queue the configs of a new one, so only those that differ are written. */
+async function groupOf(admin: Admin, queue: string): Promise<Pick<TopicFields, 'groupConfigs'>> {
+  const groupConfigs = customGroupConfigs(queue, await readGroupConfigs(admin, queue))
+  return Object.keys(groupConfigs).length === 0 ? {} : { groupConfigs }
 }
 
 function topicOf(state: TopicState): TopicFields {

@@ -95,7 +95,8 @@ t.test('an export matches its cluster, and gives a different cluster the same 1,
     Array.from({ length: 1000 }, (_, n) => ({ name: `${n}`, configs: { 'retention.ms': n + 1e6 } })),
   )
   const { stdout: file, stderr } = await lograft(['topic', 'export', ...address])
-  t.match(stderr, /omits the attempts/)
+  t.equal(stderr, '')
+  t.notMatch(file, /groupConfigs/, 'the queue has the configs of a new one')
   t.notMatch(file, /__|_schemas|initial/)
   t.notMatch(file, /replicationFactor/, 'nobody has chosen a factor')
   t.match(await apply(file, '--check', '--prune'), { code: 0, stdout: /^the cluster matches/ })
@@ -106,4 +107,41 @@ t.test('an export matches its cluster, and gives a different cluster the same 1,
   t.match(await lograft(['apply', write(file), ...other]), { code: 0 })
   t.equal((await lograft(['topic', 'export', ...other])).stdout, file)
   t.match(await lograft(['topic', 'export', 'jobs', 'missing', ...address]), { code: 1, stdout: /^$/ })
+})
+
+t.test('an export gives a different cluster queues that behave the same', async (t) => {
+  const [source, target] = await Promise.all([clusterFor(t), clusterFor(t)])
+  const [from, to] = [clientFor(t, source).admin(), clientFor(t, target).admin()]
+  await from.createQueue('mails', { attempts: 3, backoffMs: '1m', deadLetterTopic: 'dlq.unsent' })
+  await from.alterConfigs({ type: 'group', name: 'mails' }, { 'lograft.share.backoff.jitter': null })
+  await from.createTopics([{ name: 'bare', configs: { 'lograft.queue': true } }])
+  for (const flags of [[], ['--json']]) {
+    const { stdout: file } = await lograft(['topic', 'export', ...flags, '-b', source.bootstrap.join()])
+    t.match(await lograft(['apply', write(file), '-b', target.bootstrap.join()]), {
+      code: 0,
+      stdout: flags.length === 0 ? /group config lograft.share.backoff.ms: 1min\n/ : /the cluster matches/,
+    })
+    for (const name of ['mails', 'bare'])
+      t.strictSame(
+        await to.describeConfigs({ type: 'group', name }),
+        await from.describeConfigs({ type: 'group', name }),
+      )
+  }
+  await t.rejects(to.describeTopics(['dlq.mails']), { code: 'UNKNOWN_TOPIC_OR_PARTITION' })
+})
+
+t.test("an export prints nothing until the user may read the configs of a queue's group", async (t) => {
+  const settings = {
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'allow.everyone.if.no.acl.found': true,
+  }
+  const secured = await clusterFor(t, { settings })
+  await clientFor(t, secured).admin().createQueue('mails', { attempts: 3 })
+  const run = (line: string) => lograft([...line.split(' '), '-b', secured.bootstrap.join()])
+  const allow = (user: string) =>
+    run(`acl add --allow-principal User:${user} --operation DescribeConfigs --group mails`)
+  await allow('ann')
+  t.match(await run('topic export'), { code: 1, stdout: /^$/, stderr: /GROUP_AUTHORIZATION_FAILED/ })
+  await allow('ANONYMOUS')
+  t.match(await run('topic export'), { code: 0, stdout: /share.delivery.count.limit: 3\n/ })
 })
