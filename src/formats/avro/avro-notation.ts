@@ -33,6 +33,8 @@ export interface Scalar {
 export interface Notation {
   /** Whether a property that is not a field of its record is an error. */
   readonly rejectsUnknownFields: boolean
+  /** Whether a plain value that several branches of a union would show alike is an error. */
+  readonly rejectsAmbiguousBranches?: boolean
   /** Returns null when the type has none, or when the notation ignores it. */
   logicalType(this: void, type: ScalarType): LogicalType | null
   scalar(type: ScalarType): Scalar

@@ -48,6 +48,10 @@ export function avroWriter(
   }
 }
 
+const ambiguityAdvice =
+  'and this schema cannot tell from the exported bytes which it was: use the schema that wrote the record, name ' +
+  'the branch as in {"long":1}, or delete keyBase64 or valueBase64 to accept the default branch'
+
 const memberOf = (base: unknown, key: string | number): unknown =>
   base !== undefined && Object.hasOwn(base as object, key) ? (base as Attributes)[key] : undefined
 
@@ -200,6 +204,14 @@ class Compiler {
       const plain = plainScalars.find(({ index }) => index === before.index)
       return plain !== undefined && this.#notation.isSame(plain.scalar.fromBase(before.value as never), value)
     }
+    const checkUnambiguous = (value: unknown): void => {
+      const alike = type.branches.filter((_, index) => {
+        const base = plainScalars.find((plain) => plain.index === index)?.scalar.toBase(value)
+        return base !== undefined && isUnchanged({ index, value: base }, value)
+      })
+      if (alike.length > 1)
+        throw new Mismatch(`could be ${alike.map(branchName).join(' or ')}, ${ambiguityAdvice}`)
+    }
     return (value, original): Branch => {
       const before = original as Branch | undefined
       if (typeof value === 'object' && value !== null) {
@@ -217,6 +229,7 @@ class Compiler {
         }
       }
       if (before !== undefined && isUnchanged(before, value)) return before
+      if (this.#notation.rejectsAmbiguousBranches === true) checkUnambiguous(value)
       const branch = scalarBranch(plainScalars, value) ?? scalarBranch(scalars, value)
       if (branch === null) throw this.#mismatch(expected, value)
       return branch

@@ -15,8 +15,9 @@ export interface PayloadCodec {
   /**
    * @param message the name of a Protobuf message; defaults to the first one
    * @param original the payload before the JSON was edited, which `decode` accepts
+   * @param isForeign whether a different schema has written the value, so that its union branches must not be guessed
    */
-  encode(json: string, message?: string, original?: Buffer): Buffer
+  encode(json: string, message?: string, original?: Buffer, isForeign?: boolean): Buffer
   /** Returns the name of the Protobuf message in the payload; undefined for the first one. */
   messageOf?(payload: Buffer): string | undefined
   /** Returns a value for `JSON.stringify` that shows the schema's fields. Its timestamps are `nowMs`. */

@@ -79,6 +79,7 @@ export class ValueCodec {
    * @param message the name of a Protobuf message; defaults to the first one
    * @param original the bytes that the JSON was decoded from, with any schema id. If this schema can read them, they
    * supply what JSON does not show: the whole payload if it reads the same, or else the branches of Avro unions.
+   * If they are from a different schema, a branch that neither they nor the JSON determine is an error.
    * @throws InvalidValue
    */
   encode(json: string, message?: string, original?: Buffer): Buffer {
@@ -88,8 +89,12 @@ export class ValueCodec {
       )
     this.#checkMessage(message)
     const before = original && this.#tryDecode(original)
+    const hadSchema = original !== undefined && schemaIdOf(original) !== null
+    // An equal id is not enough, because it may come from a different registry.
+    const isOwn = hadSchema && before != null && (before.json === json || this.owns(original))
+    const isForeign = hadSchema && !isOwn
     // An unchanged value is encoded too, because decoding checks no constraints.
-    const payload = orInvalid(() => this.#payload.encode(json, message, before?.payload))
+    const payload = orInvalid(() => this.#payload.encode(json, message, before?.payload, isForeign))
     const isUnchanged =
       before?.json === json &&
       this.#payload.messageOf?.(before.payload) === this.#payload.messageOf?.(payload)

@@ -26,7 +26,7 @@ function load(record: JsonObject, codec: ValueCodec = avro, message?: string): s
 }
 
 const base64 = (hex: string) => Buffer.from(hex, 'hex').toString('base64')
-const exported = (value: JsonObject, payload: string, id = 1) => ({
+const exported = (value: JsonObject | string, payload: string, id = 1) => ({
   value,
   valueSchemaId: id,
   valueBase64: base64(`000000000${id}${payload}`),
@@ -50,11 +50,24 @@ t.test('an unedited value keeps its payload under a different id', async (t) => 
 })
 
 t.test('an edit keeps the union branches of the other fields', async (t) => {
-  for (const id of [1, 2]) {
-    const edited = (edit: JsonObject) => load(exported({ ...order, ...edit }, payload, id))?.slice(10)
-    t.equal(edited({ id: 1 }), `02${list}${map}`)
-    t.equal(edited({ list: [{ int: 1 }, 'a', 1] }), `00060202060261020200${map}`)
-  }
+  const edited = (edit: JsonObject, id: number) =>
+    load(exported({ ...order, ...edit }, payload, id))?.slice(10)
+  for (const id of [1, 2]) t.equal(edited({ id: 1 }, id), `02${list}${map}`)
+  t.equal(edited({ list: [{ int: 1 }, 'a', 1] }, 2), `00060202060261020200${map}`)
+})
+
+t.test('a value that fits several branches is refused if its bytes do not tell which', async (t) => {
+  const longer = await codecOf('AVRO', schemaWith({ name: 'more', type: 'int', default: 0 }))
+  // A different registry may have given the same id to a different schema.
+  for (const id of [1, 2])
+    t.throws(() => load(exported(order, payload, id), longer), /list\.0 could be int or long.*valueBase64/)
+  const reordered = await codecOf('AVRO', '["bytes","string"]')
+  t.throws(() => load(exported('YWJj', '0206616263'), reordered), /could be bytes or string/)
+  t.equal(load(exported('a b', '0006612062'), reordered), '00000000020206612062', 'only a string fits')
+  const withoutBytes = { value: order, valueSchemaId: 1 }
+  t.equal(load(withoutBytes, longer), '00000000020004020206082f773d3d000202026102020000')
+  const json = { value: order, valueBase64: Buffer.from(JSON.stringify(order)).toString('base64') }
+  t.equal(load(json, longer), load(withoutBytes, longer), 'plain JSON had no branches')
 })
 
 t.test('a schema that cannot read the payload takes the branches that the JSON names', async (t) => {

@@ -26,12 +26,17 @@ import type { AvroSchema } from './avro-schema.ts'
 export function avroCodec({ root, conflict }: AvroSchema): PayloadCodec {
   const read = avroReader(root, root, jsonNotation)
   let write: ReturnType<typeof avroWriter> | undefined
+  let writeForeign: typeof write
   return {
     decode: (payload) => withNumbers(JSON.stringify(read(payload))),
     sample: (nowMs) => avroSample(root, jsonNotation, nowMs),
-    encode(json, _message, original) {
+    encode(json, _message, original, isForeign = false) {
       // Clients could not read the value.
       if (conflict !== null) throw new Error(conflict)
+      if (isForeign) {
+        writeForeign ??= avroWriter(root, { ...jsonNotation, rejectsAmbiguousBranches: true })
+        return writeForeign(parseValue(json), 0, original)
+      }
       write ??= avroWriter(root, jsonNotation)
       return write(parseValue(json), 0, original)
     },
