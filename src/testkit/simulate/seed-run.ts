@@ -32,6 +32,7 @@ import { checkNodeInternals } from './runtime/node-internals.ts'
 import { nodeProcess } from './runtime/node-process.ts'
 import { Overrides } from './runtime/overrides.ts'
 import { isHandledByProcess, Processes } from './runtime/processes.ts'
+import { guardRealConnections } from './runtime/real-connections.ts'
 import { RealWorkWatch } from './runtime/real-work.ts'
 import { installThreadPool } from './runtime/thread-pool.ts'
 import { TickTurns } from './runtime/tick-turns.ts'
@@ -271,6 +272,7 @@ class SeedRun<T> {
     catchUncaughtErrors(overrides, (cause) => this.#end(thrown(cause)))
     new VirtualTimers(processes, this.#watch).install(overrides)
     this.#watch.install(overrides)
+    guardRealConnections(overrides, this.#watch)
     installHttp(overrides, this.#network, this.#watch)
     overrides.publish()
   }

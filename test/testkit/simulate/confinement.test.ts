@@ -1,10 +1,16 @@
+import { spawn } from 'node:child_process'
 import { createSocket } from 'node:dgram'
 import { EventEmitter, once } from 'node:events'
 import http from 'node:http'
-import { type AddressInfo, connect, createServer } from 'node:net'
+import http2 from 'node:http2'
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { runInThisContext } from 'node:vm'
-import t from 'tap'
+import t, { type Test } from 'tap'
 import { Client } from '../../../client/client.ts'
+import { newDirectory } from '../../support/directory.ts'
+import { whole } from '../../support/whole.ts'
 import { failureOf, quiet } from './failures.ts'
 
 const peers: (number | undefined)[] = []
@@ -75,12 +81,78 @@ t.test('a datagram fails the seed, and is not sent', async (t) => {
   t.equal(String((await received)[0]), 'real')
 })
 
-t.test('a write to a connection from before the seed fails it', async (t) => {
-  const database = connect(port, '127.0.0.1')
-  t.teardown(() => database.destroy())
-  await once(database, 'connect')
-  const { message } = await failureOf(quiet, () => database.write('insert'))
-  t.match(message, new RegExp(`a write to a real connection at .*confinement.*, to 127.0.0.1:${port}`))
+/** Resolves with a connection to a new server, and with all that the server reads from it. */
+async function realConnection(t: Test, path?: string) {
+  const database = createServer()
+  t.teardown(() => void database.close())
+  await once(path === undefined ? database.listen(0, '127.0.0.1') : database.listen(path), 'listening')
+  const { port } = database.address() as AddressInfo
+  const socket = path === undefined ? connect(port, '127.0.0.1') : connect(path)
+  t.teardown(() => void socket.destroy())
+  const [[accepted]] = await Promise.all([once(database, 'connection'), once(socket, 'connect')])
+  return { socket, port, received: text(accepted as Socket) }
+}
+
+const driver = runInThisContext(
+  '(socket, method) => void socket[method]("insert")',
+  '/node_modules/driver/index.js',
+) as (socket: Socket, method: 'write' | 'end') => void
+
+t.test('a write to a connection from before the seed fails it, and is not sent', async (t) => {
+  for (const method of ['write', 'end'] as const) {
+    const { socket, port, received } = await realConnection(t)
+    socket.write('before')
+    const { message } = await failureOf(quiet, () => driver(socket, method))
+    t.match(message, new RegExp(`a write to a real connection at .*confinement.*, to 127.0.0.1:${port}`))
+    t.ok(socket.destroyed, 'nobody can continue the conversation after the gap')
+    t.equal(await received, 'before')
+  }
+})
+
+t.test(
+  'so does a write to a Unix socket',
+  { skip: process.platform === 'win32' && 'platform: has no Unix sockets' },
+  async (t) => {
+    const { socket, received } = await realConnection(t, join(newDirectory(t), 'db'))
+    t.match((await failureOf(quiet, () => driver(socket, 'write'))).message, 'a write to a real connection')
+    t.equal(await received, '')
+  },
+)
+
+t.test('a request in an HTTP/2 session from before the seed fails it, and closes the session', async (t) => {
+  const api = http2.createServer((_, response) => response.end())
+  await once(api.listen(0, '127.0.0.1'), 'listening')
+  const session = http2.connect(`http://127.0.0.1:${(api.address() as AddressInfo).port}`)
+  t.teardown(() => {
+    session.destroy()
+    api.close()
+  })
+  await text(session.request({ ':path': '/before' }))
+  const { message } = await failureOf(quiet, () => void session.request({ ':path': '/simulated' }))
+  t.match(message, 'a write to a real connection')
+  t.ok(session.destroyed)
+})
+
+t.test('the pipes and the IPC channel of a test runner work during a seed', async (t) => {
+  const script = `
+    import { Socket } from 'node:net'
+    import { simulate } from '${import.meta.resolve('../../../src/testkit/simulate/testing.js')}'
+    const report = new Socket({ fd: 3, readable: false })
+    await simulate({ faults: [], nodes: 1, http: false, summary: false }, () => {
+      console.log('log')
+      process.stdout.write('out')
+      process.stderr.write('err')
+      report.end('report')
+      process.send('message')
+    })`
+  const child = spawn(process.execPath, ['--input-type=module', '--eval', script], {
+    stdio: ['ignore', 'pipe', 'pipe', 'pipe', 'ipc'],
+  })
+  const outputs = child.stdio.slice(1, 4).map((pipe) => text(pipe as Socket))
+  t.match(
+    await Promise.all([...outputs, once(child, 'message'), once(child, 'exit')]),
+    whole(['log\nout', /err$/, 'report', ['message', undefined], [0, null]]),
+  )
 })
 
 t.test(

@@ -58,10 +58,10 @@ export const localServer: Kind = {
   advice: 'Listen on a port.',
   certainFor: 'anybody',
 }
-const openConnection: Kind = {
+export const openConnection: Kind = {
   name: 'a write to a real connection',
-  advice: connection.advice,
-  certainFor: 'application',
+  advice: `It was opened before the run, and has now been closed. ${connection.advice}`,
+  certainFor: 'anybody',
 }
 const lookup: Kind = { name: 'a real DNS lookup', advice: useFakes, certainFor: 'application' }
 export const runnerTimer: Kind = { name: 'a timer of the test runner', advice: '', certainFor: 'nobody' }
@@ -133,16 +133,6 @@ export class RealWorkWatch {
         return isFailing() ? this : real.apply(this, args)
       })
     }
-
-    // The bytes are sent, because other tests may share the connection. Pipes, such as stdout, have no address,
-    // and only a real socket takes its address from the prototype.
-    const realWrite = Reflect.get(Socket.prototype, 'write') as (...args: unknown[]) => boolean
-    overrides.set(Socket.prototype, 'write', function write(this: Socket, ...args: unknown[]) {
-      const { remoteAddress: host, remotePort: port } = this
-      const isSimulated = Object.hasOwn(this, 'remoteAddress')
-      if (host !== undefined && !isSimulated) note(openConnection, write, destinationOf([{ host, port }]))
-      return realWrite.apply(this, args)
-    })
   }
 
   /** @param callee the function that the work has reached; its callers are searched for the origin */
@@ -199,7 +189,7 @@ export function leaveUnconnected(socket: Socket): Socket {
 }
 
 /** `net.connect` passes its arguments to `Socket.connect` as one list, with the options first. */
-function destinationOf(args: readonly unknown[]): string {
+export function destinationOf(args: readonly unknown[]): string {
   const [first, second] = args.flat()
   const target = typeof first === 'object' ? first : { port: first, host: second }
   const { host, port, path } = (target ?? {}) as { host?: unknown; port?: number | string; path?: string }
