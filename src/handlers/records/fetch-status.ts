@@ -3,7 +3,7 @@ import { type ErrorName, errorName } from '../../base/error-codes.ts'
 import { Refused } from '../../base/errors.ts'
 import type { PartitionToFetch, SessionEntry, TopicToFetch } from '../../broker/fetch/fetch-session.ts'
 import { leaderToReturnTo, noReadReplica, preferredReadReplica } from '../../broker/fetch/replica-selector.ts'
-import { groupsTopicName, hasMachine } from '../../broker/partitions/internal-topics.ts'
+import { hasMachine } from '../../broker/partitions/internal-topics.ts'
 import { type EpochEnd, isolationOf, type Partition } from '../../broker/partitions/partition.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import type { Fetch } from '../../protocol/apis/fetch.ts'
@@ -12,6 +12,7 @@ import { denialOf } from '../access.ts'
 import { findPartitionOf, findTopic } from '../find-partition.ts'
 import type { RequestContext } from '../handler.ts'
 import { fetchRequirement } from './access.ts'
+import { warnOfForeignFormat } from './foreign-format.ts'
 
 /** The first version whose clients can read from a follower (KIP-392). */
 const followerReadsSince = 11
@@ -55,21 +56,6 @@ export function findReadableTopic(
   )
   if (typeof topic !== 'string' && hasMachine(topic.name)) warnOfForeignFormat(topic.name, context)
   return topic
-}
-
-/** Tools such as Burrow skip the records that they cannot decode, and then report that no group lags. */
-function warnOfForeignFormat(topic: string, { broker, clientId, clientHost }: RequestContext): void {
-  const remedy =
-    topic === groupsTopicName
-      ? 'A lag monitor such as Burrow finds no groups there. Use the metric lograft_group_lag_records, kafka_exporter, or kminion with scrapeMode=adminApi'
-      : 'Use ListTransactions and DescribeTransactions'
-  broker.hourlyEvents.reportLimited(`${topic} ${clientHost}`, {
-    level: 'warn',
-    event: 'fetch.internal',
-    message: `client '${clientId ?? ''}' at ${clientHost} reads ${topic}, whose records are not in Kafka's format. ${remedy}`,
-    topic,
-    clientId: clientId ?? '',
-  })
 }
 
 export function fetchStatus(

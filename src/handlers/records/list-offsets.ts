@@ -17,6 +17,7 @@ import { findPartition, replicaRefusal } from '../find-partition.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { checkRepeatedPartitions } from '../request-parts.ts'
 import { listOffsetsAccess } from './access.ts'
+import { refusesLagMonitor } from './foreign-format.ts'
 import { untilCommitted } from './until-committed.ts'
 
 type RequestedPartition = RequestOf<typeof ListOffsets>['topics'][number]['partitions'][number]
@@ -111,6 +112,7 @@ async function find(
   const { timestamp } = requested
   if (timestamp < 0 && context.version < (sentinelSince.get(timestamp) ?? Infinity))
     return 'UNSUPPORTED_VERSION'
+  if (refusesLagMonitor(topic, context)) return 'UNSUPPORTED_FOR_MESSAGE_FORMAT'
   const partition = findPartition(context.broker, topic, requested.partitionIndex)
   if (typeof partition === 'string') return partition
   const { currentLeaderEpoch } = requested
