@@ -158,7 +158,8 @@ t.test(
         await saveSnapshot()
         if (node.id !== 1) continue
         // The outcome depends on the release of the controller.
-        const { stdout, stderr } = await upgrade(cluster)
+        const { code, stdout, stderr } = await upgrade(cluster)
+        t.equal(code, 1)
         t.match(
           stdout + stderr,
           /upgrade it first|level \d, the newest that its controller supports.*upgrade the remaining brokers/s,

@@ -25,16 +25,18 @@ export function runClusterUpgrade(flags: UpgradeFlags): Promise<void> {
     if (from < to && !dryRun)
       await confirmOnCluster(`finalize feature level ${to}, which rules out a rollback?`, flags)
     if (from < to) await admin.updateFeatures({ [name]: to }, { validateOnly: dryRun })
-    if (to < newestLevel)
-      printWarning(
-        `the controller runs an earlier release: for feature level ${newestLevel}, upgrade the remaining brokers, then run this command again`,
-      )
-    if (flags.json === true) return printJson({ from, to, finalized: from === to || !dryRun })
-    if (from === to)
-      return print(`the cluster is at feature level ${to}, the newest that its controller supports`)
-    if (dryRun) return print(`all brokers support feature level ${to}; the cluster stays at level ${from}`)
-    return print(
-      `finalized feature level ${to} (was ${from}); older releases can no longer run in this cluster`,
-    )
+    if (flags.json === true) await printJson({ from, to, finalized: from === to || !dryRun })
+    else await print(outcomeText(from, to, dryRun))
+    if (to >= newestLevel) return
+    const advice = `the controller runs an earlier release: for feature level ${newestLevel}, upgrade the remaining brokers, then run this command again`
+    // Raising an earlier release to its own newest level is a step of the upgrade, and has succeeded.
+    if (from < to) return printWarning(advice)
+    throw new CommandError(advice)
   })
+}
+
+function outcomeText(from: number, to: number, dryRun: boolean): string {
+  if (from === to) return `the cluster is at feature level ${to}, the newest that its controller supports`
+  if (dryRun) return `all brokers support feature level ${to}; the cluster stays at level ${from}`
+  return `finalized feature level ${to} (was ${from}); older releases can no longer run in this cluster`
 }
