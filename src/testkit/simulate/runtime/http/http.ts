@@ -15,7 +15,10 @@ export function installHttp(overrides: Overrides, network: VirtualNetwork, watch
   overrides.onRestore(() => network.freeParsers())
 }
 
-/** Node's HTTP parser does not pass on what a 'data' listener throws. A tick lets it fail the seed. */
+/**
+ * Node's HTTP parser swallows an error that a 'data' listener throws. This throws the error again in the next tick,
+ * outside the parser, where it is an uncaught error and fails the seed.
+ */
 function reportListenerErrors(overrides: Overrides): void {
   const realPush = Reflect.get(IncomingMessage.prototype, 'push') as (...args: unknown[]) => boolean
   overrides.set(IncomingMessage.prototype, 'push', function push(this: IncomingMessage, ...args: unknown[]) {
