@@ -17,7 +17,12 @@ const names = [minInSyncName, tieredName, ...throttleNames]
 const requestsInFlight = 32
 const topicsNamedMax = 20
 
-/** By topic, without the topics that are gone or whose configs the user may not describe. */
+const unconfigured: ReplicationConfigs = { minInSync: 1, isThrottled: false, isTiered: false }
+
+/**
+ * Returns the configs by topic. A topic that is gone, or whose configs the user may not describe, counts as having
+ * none. A topic has no entry if the request has failed for any other reason.
+ */
 export async function replicationConfigsOf(
   admin: Admin,
   topics: readonly string[],
@@ -35,6 +40,8 @@ export async function replicationConfigsOf(
         })
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error
+        if (['UNKNOWN_TOPIC_OR_PARTITION', 'TOPIC_AUTHORIZATION_FAILED'].includes(error.code))
+          found.set(name, unconfigured)
         // Stop at the first timeout, because each further topic would cost another one.
         if (error.code === 'REQUEST_TIMED_OUT') return
       }

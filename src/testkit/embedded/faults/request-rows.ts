@@ -35,6 +35,7 @@ export const rowLists = {
   ApiVersions: [],
   Metadata: [topics('topics', 'topics')],
   DescribeCluster: [],
+  DescribeQuorum: [],
   CreateTopics: [topics('topics', 'topics')],
   DeleteTopics: [topics('topics', 'responses'), topics('topicNames', 'responses')],
   CreatePartitions: [topics('topics', 'results')],

@@ -28,7 +28,6 @@ import { sharingHost } from '../../../base/hosts.ts'
 import { countSpace, hasProblem, type PartitionProblem } from '../../../broker/health/partition-problems.ts'
 import { hasMachine } from '../../../broker/partitions/internal-topics.ts'
 import { featureLevels } from '../../../machines/cluster/features.ts'
-import { nullIfRefused } from '../../../operations/errors.ts'
 import { vitalsFieldsOf } from '../../../operations/vitals-fields.ts'
 import { copyLines, describeCopies } from '../copies.ts'
 import { CommandError } from '../errors.ts'
@@ -75,18 +74,30 @@ function waitingLogger(): Logger {
 
 async function reportStatus(connections: Cluster, options: ClientOptions, flags: StatusFlags): Promise<void> {
   const admin = new Admin(connections, {})
-  const controller = new Admin(connections, { timeoutMs: controllerTimeoutMs })
   const reports = new Admin(connections, { timeoutMs: reportsTimeoutMs })
   // Reach a broker first, or the short waits for the controller would end while the cluster is still starting.
   const cluster = await admin.describeCluster()
+  const controller = cluster.controllerId < 0 ? new Admin(connections, { timeoutMs: electionMs }) : reports
+  const unreported: string[] = []
+  const reportOf = <T>(what: string, response: Promise<T>): Promise<T | null> =>
+    response.catch((error: unknown) => {
+      if (!(error instanceof KafkaError && (error.code === 'UNSUPPORTED_VERSION' || error.retriable)))
+        throw error
+      // A broker without the API has nothing to report, as Kafka has no balancer.
+      if (error.code !== 'UNSUPPORTED_VERSION') unreported.push(what)
+      return null
+    })
   const [topics, quorum, reassignments, features, balancer, storage, vitals] = await Promise.all([
     admin.listTopics({ internal: true }),
-    nullIfUnavailable(controller.describeQuorum()),
-    nullIfUnavailable(controller.listPartitionReassignments()),
-    nullIfUnavailable(controller.describeFeatures()),
-    nullIfUnavailable(reports.describeBalancer()),
-    nullIfRefused(connections.runInScope('describeStorage', { timeoutMs: reportsTimeoutMs }, reportStorage)),
-    nullIfRefused(reports.describeVitals()),
+    reportOf('the controller quorum', controller.describeQuorum()),
+    reportOf('reassignments', controller.listPartitionReassignments()),
+    reportOf('the feature level', controller.describeFeatures()),
+    reportOf('the balancer', reports.describeBalancer()),
+    reportOf(
+      'storage',
+      connections.runInScope('describeStorage', { timeoutMs: reportsTimeoutMs }, reportStorage),
+    ),
+    reportOf('slow brokers', reports.describeVitals()),
   ])
   const feature = findFeatureLevel(features ?? [])
   const configs = await replicationConfigsOf(
@@ -109,7 +120,12 @@ async function reportStatus(connections: Cluster, options: ClientOptions, flags:
     storage: storage?.brokers ?? [],
     vitals: vitals ?? [],
   })
-  const problems = problemsOf(status)
+  if (configs.size < topics.length)
+    unreported.push(`the configs of ${count(topics.length - configs.size, 'topic')}`)
+  if (storage !== null && status.damageUnknownOn.length > 0)
+    unreported.push(`the storage of ${brokerNames(status.damageUnknownOn)}`)
+  // What the command could not see may be unhealthy.
+  const problems = [...problemsOf(status), ...unreported.sort().map((what) => `no report of ${what}`)]
   const tiered = topics.filter(({ name }) => configs.get(name)?.isTiered)
   const failingUploads = await findFailingUploads(controller, partitionsOf(tiered))
   const full = status.brokers.filter(({ isOutOfSpace }) => isOutOfSpace).map(({ nodeId }) => nodeId)
@@ -137,20 +153,10 @@ async function reportStatus(connections: Cluster, options: ClientOptions, flags:
     throw new CommandError(`the cluster is not healthy: ${problems.join(', ')}`)
 }
 
-/** The wait for the controller: longer than an election, but short, so that a lost majority is reported quickly. */
-const controllerTimeoutMs = 1_500
+/** The wait if no controller is known: longer than an election, but short, so that a lost majority is reported quickly. */
+const electionMs = 1_500
 /** Longer than a broker waits for the reports of the others. */
 const reportsTimeoutMs = 5_000
-
-/** Resolves with null when the controller is unavailable or lacks the API, as Kafka before 3.3 does DescribeQuorum. */
-async function nullIfUnavailable<T>(response: Promise<T>): Promise<T | null> {
-  try {
-    return await response
-  } catch (error) {
-    if (error instanceof KafkaError && (error.code === 'UNSUPPORTED_VERSION' || error.retriable)) return null
-    throw error
-  }
-}
 
 interface Observed {
   readonly cluster: ClusterDescription
@@ -287,7 +293,6 @@ function problemsOf({
   controllersWithoutVote,
   growth,
   featureLevel,
-  balancer,
 }: Status): string[] {
   const canGrow = (featureLevel ?? 0) >= featureLevels.replicaGrowth
   const some = (rows: readonly unknown[], what: string) =>
@@ -303,7 +308,6 @@ function problemsOf({
     ...some(leaderless, 'without a leader'),
     ...some(underReplicated, 'under-replicated'),
     ...growthProblemsOf(growth, canGrow),
-    ...(canGrow && balancer === null ? ['no report of the balancer, so topics may still be growing'] : []),
     ...some(underMinInSync, 'below min.insync.replicas'),
     ...some(withoutSpace, 'without a majority that has disk space'),
     ...some(withoutMajority, 'without a majority for acks=all'),

@@ -23,7 +23,8 @@ nor does min.insync.replicas of a topic whose configs you may not describe. A ne
 controller must have its vote. No broker may be slow or degraded because of its CPU, disk or link.
 No topic may be growing to three replicas; one that cannot grow is only named.
 
---check also asks each leader, and counts a partition as without a leader unless that one confirms.`,
+--check also asks each leader, and counts a partition as without a leader unless that one confirms.
+It fails too if a report that it needs does not arrive in time.`,
     )
     .action(async (options) => (await import('../commands/cluster-status.ts')).runClusterStatus(options))
   addClusterBrokers(cluster)

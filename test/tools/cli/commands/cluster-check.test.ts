@@ -50,6 +50,21 @@ t.test('cluster status --check and the metrics agree on what is unhealthy', asyn
   t.match(await status('--check'), { code: 1, stderr: /no controller.*2 partitions without a leader/ })
 })
 
+t.test('cluster status --check fails if it gets no report on something that it checks', async (t) => {
+  await using cluster = await startCluster({ topics: ['orders'] })
+  const status = (...flags: string[]) =>
+    lograft(['cluster', 'status', '--bootstrap', cluster.bootstrap.join(), ...flags])
+  for (const [api, stderr] of [
+    ['DescribeQuorum', /not healthy: no report of the controller quorum\n/],
+    ['DescribeConfigs', /not healthy: no report of the configs of 1 topic\n/],
+  ] as const) {
+    const fault = cluster.faults.failRequests({ api, error: 'REQUEST_TIMED_OUT' })
+    t.match(await status('--check', '--json'), { code: 1, stdout: /"isHealthy":false/, stderr })
+    await fault.undo()
+  }
+  t.match(await status('--check'), { code: 0 })
+})
+
 t.test('cluster status --check names a controller that has no vote yet', async (t) => {
   await using cluster = await startCluster({ nodes: 3 })
   const [one, , three] = cluster.brokers
