@@ -14,7 +14,6 @@ import { detectSchemaType, schemaTypeNames } from '../../services/registry/type-
 import { DeclarationError, type FileLine } from './declaration-error.ts'
 import { besideFile, readDeclaredFile } from './declared-files.ts'
 import { type SeedRecord, schemaChoiceKeys, seedRecordsOf } from './seed-records.ts'
-import { isQueue } from './topic-difference.ts'
 import { scalarText, YamlFields } from './yaml-fields.ts'
 import { parseYamlTree, type YamlValue, yamlToJson } from './yaml-tree.ts'
 
@@ -162,7 +161,7 @@ function topicOf(at: YamlValue, subjects: ReadonlySet<string>, disk: Disk): Decl
     entries.map(([config, { value }]) => [config, configText(value, config)]),
   )
   const group = fields.get('groupConfigs')
-  if (group !== undefined && !isQueue(configs))
+  if (group !== undefined && configs[queueConfig]?.toLowerCase() !== 'true')
     throw new DeclarationError(group, `groupConfigs is for queues, so the topic needs ${queueConfig}: true`)
   const groupEntries = fields.entries('groupConfigs')
   const groupConfigs = Object.fromEntries(

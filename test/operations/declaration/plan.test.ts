@@ -137,11 +137,13 @@ t.test('the replicas that a reassignment adds for a while are no difference', as
 })
 
 t.test('a cluster that starts with a file gets the queue that applying the file makes', async (t) => {
-  const file = topicsFile('{ name: invoices, configs: { lograft.queue: true }, records: [value: a] }')
+  const file = topicsFile(
+    '{ name: invoices, configs: { lograft.queue: true }, groupConfigs: { share.delivery.count.limit: 3 }, records: [value: a] }',
+  )
   await apply(file)
   const started = clientFor(t, await clusterFor(t, { file: fileWriter(t)(file) }))
   const queue = await started.admin().describeQueue('invoices')
-  t.match(queue, { deadLetterTopic: 'dlq.invoices', backoffMs: 5000, jobs: { ready: 1 } })
+  t.match(queue, { deadLetterTopic: 'dlq.invoices', attempts: 3, backoffMs: 5000, jobs: { ready: 1 } })
   t.strictSame(queue, await admin.describeQueue('invoices'))
   t.equal(await applierFor(t, started).apply(file), 0)
 })
