@@ -325,6 +325,8 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
   }
 
   #startRequests(): void {
+    // The responses behind a deferred request do not count, because they cannot leave before its own.
+    if (!this.#isTooMuchUnread(this.#responses.waitingBytes)) this.#pipeline.resumeDeferred()
     try {
       while (this.#state.kind === 'open' && !this.throttle.isMuted && !this.#isBlocked()) {
         const next = this.#nextRequest ?? this.#decodeNext()
@@ -367,7 +369,10 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
    */
   #isBlocked(): boolean {
     if (this.#session?.isReady === false && (this.#session.isClosed || !this.#pipeline.isEmpty)) return true
-    const bytes = this.#responses.waitingBytes + this.#pipeline.responseBytes
+    return this.#isTooMuchUnread(this.#responses.waitingBytes + this.#pipeline.responseBytes)
+  }
+
+  #isTooMuchUnread(bytes: number): boolean {
     return (
       bytes >= this.#listener.limits.connectionOutboundBytesMax ||
       (bytes > 0 && this.#listener.responseMemory.isFull)

@@ -17,7 +17,7 @@ import type { EncodedResponse, Route } from './dispatch.ts'
 export interface PendingRequest {
   readonly route: Route
   readonly frameBytes: number
-  /** Resolves when a deferred request has reached the front; null for any other request. */
+  /** Resolves when a deferred request may be handled; null for any other request. */
   readonly turn: PromiseWithResolvers<void> | null
   /** undefined while the request is in progress. */
   response: EncodedResponse | undefined
@@ -89,6 +89,11 @@ export class RequestPipeline {
     return request
   }
 
+  /** Lets a deferred request be handled if it has reached the front. */
+  resumeDeferred(): void {
+    this.#requests[0]?.turn?.resolve()
+  }
+
   /** Stores the response of a request. Returns false when the request has been dropped. */
   complete(request: PendingRequest, response: EncodedResponse): boolean {
     if (!this.#requests.includes(request)) {
@@ -116,7 +121,6 @@ export class RequestPipeline {
       this.#requests.shift()
       if (this.#requests.length > 0) this.#pipelined.count--
     }
-    this.#requests[0]?.turn?.resolve()
     return { buffers, references, frameBytes }
   }
 

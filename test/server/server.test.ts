@@ -152,6 +152,25 @@ t.test('responses leave in the order of the requests', async (t) => {
     t.same(await started(), [4, 3], 'it is dropped with a request before it')
     t.same(server.memory, { requestBytes: 0, outboundBytes: 0 })
   })
+  t.test('a deferred request waits while its client has too many unread responses', async (t) => {
+    const { calls, wait } = later<{ responses: [] }>()
+    const { client, server } = await startServer(
+      [handler(Produce, unrestricted, wait, { isPipelined: true }), { ...bytesAsked, isDeferrable: true }],
+      { connectionOutboundBytesMax: 1_000_000 },
+    )
+    const one = await client()
+    one.pause()
+    one.ask(Produce, 9, produceRequest)
+    for (let id = 1; id <= 10; id++) one.ask(SyncGroup, 4, sync(1_000_000), id)
+    await turns()
+    calls[0]?.resolve({ responses: [] })
+    await turns()
+    const { outboundBytes } = server.memory
+    t.ok(outboundBytes < 4_000_000, `${outboundBytes} bytes are held`)
+    one.resume()
+    await one.frame()
+    for (let id = 1; id <= 10; id++) t.equal((await one.answer(SyncGroup, 4))?.correlationId, id)
+  })
   t.test('a request without a response leaves no gap', async (t) => {
     const quiet = handler(Produce, unrestricted, () => noResponse, { isPipelined: true })
     const { client } = await startServer([quiet, beat])
