@@ -392,7 +392,9 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
         const bytes = sizeOf(encoded?.buffers ?? [])
         metrics.count(route.handler.api, clock.monotonic() - startedMs, frame.length, bytes)
         if (route.handler.releasesFrame) release(frame)
-        if (this.#hasMemoryFor(route, encoded, bytes)) this.#complete(request, encoded)
+        // A deferred request gets no response if its session has expired, but those behind it may have started in time.
+        if (encoded === null && request.turn !== null) this.#finishBefore(request)
+        else if (this.#hasMemoryFor(route, encoded, bytes)) this.#complete(request, encoded)
         else this.#fail(unreadResponses(bytes), request)
       }
       if (response instanceof Promise) {
@@ -497,10 +499,14 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
     if (this.#state.kind === 'closed') return
     const { level, event, message, ...details } = failureEvent(error, request?.route)
     this.#report(level, event, message, details)
-    if (request !== null) {
-      this.#pipeline.drop(request)
-      this.#releaseReserved()
-    }
+    if (request === null) this.finish()
+    else this.#finishBefore(request)
+  }
+
+  /** Closes the connection after the responses to the requests before this one. */
+  #finishBefore(request: PendingRequest): void {
+    this.#pipeline.drop(request)
+    this.#releaseReserved()
     this.finish()
   }
 

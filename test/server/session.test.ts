@@ -216,6 +216,27 @@ t.test(
   },
 )
 
+t.test('no response takes the place of a deferred request whose session has expired meanwhile', async (t) => {
+  const commit = Promise.withResolvers<{ errorCode: number }>()
+  const { client: connect, clock } = await startServer(
+    [
+      saslHandshakeHandler,
+      saslAuthenticateHandler,
+      handler(Heartbeat, unrestricted, () => commit.promise, { isPipelined: true }),
+      { ...apiVersionsHandler(() => []), isDeferrable: true },
+    ],
+    { ...saslSettings, 'connections.max.reauth.ms': 60_000 },
+  )
+  const client = await connect()
+  await logIn(client, 'PLAIN', ann)
+  await clock.advance(59_000)
+  client.write(Buffer.concat([beatFrame(), frameOf(ApiVersions, 0, {}), beatFrame()]))
+  await clock.advance(2000)
+  commit.resolve({ errorCode: 0 })
+  await client.closed
+  t.equal(client.unread, 1)
+})
+
 t.test(
   'a re-authentication waits for pipelined requests, and admits none until it is complete',
   async (t) => {
