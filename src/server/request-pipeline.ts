@@ -59,9 +59,9 @@ export class RequestPipeline {
     return this.#responseBytes
   }
 
-  /** Whether a pipelined request follows a pipelined or deferred one whose response has not been sent. */
+  /** Whether a request and an earlier one, whose response has not been sent, are both pipelined. */
   overlaps(route: Route): boolean {
-    return route.handler.isPipelined && this.#isOpenAtEnd
+    return route.handler.isPipelined && this.#requests.some((earlier) => earlier.route.handler.isPipelined)
   }
 
   get #isOpenAtEnd(): boolean {
@@ -77,7 +77,7 @@ export class RequestPipeline {
     if (this.isEmpty) return true
     if (this.#requests.length >= this.#requestsMax || this.pauses.size > 0) return false
     if (this.#inProgress === 0) return true
-    const joins = this.overlaps(route) || this.#defers(route, frameBytes)
+    const joins = route.handler.isPipelined ? this.#isOpenAtEnd : this.#defers(route, frameBytes)
     return joins && this.#pipelined.count < this.#pipelinedMax
   }
 

@@ -3,7 +3,7 @@ import t from 'tap'
 import { Refused } from '../../src/base/errors.ts'
 import { unrestricted } from '../../src/handlers/access.ts'
 import { apiVersionsHandler } from '../../src/handlers/cluster/api-versions.ts'
-import { handler, type NoResponse, noResponse } from '../../src/handlers/handler.ts'
+import { handler, type NoResponse, noResponse, type RequestContext } from '../../src/handlers/handler.ts'
 import { NodeClock } from '../../src/io/node-clock.ts'
 import { NodeNet } from '../../src/io/node-net.ts'
 import { ApiVersions } from '../../src/protocol/apis/api-versions.ts'
@@ -170,6 +170,26 @@ t.test('responses leave in the order of the requests', async (t) => {
     one.resume()
     await one.frame()
     for (let id = 1; id <= 10; id++) t.equal((await one.answer(SyncGroup, 4))?.correlationId, id)
+  })
+  t.test('a client with one produce request in flight does not count as pipelining', async (t) => {
+    const seen: boolean[] = []
+    const produce = async (_: unknown, { produceOrder }: RequestContext) => {
+      seen.push(produceOrder.connection.isPipelining)
+      await turns()
+      return { responses: [] }
+    }
+    const { client } = await startServer([
+      handler(Produce, unrestricted, produce, { isPipelined: true }),
+      handler(Heartbeat, unrestricted, later<{ errorCode: number }>().wait, { isDeferrable: true }),
+    ])
+    const one = await client()
+    one.ask(Produce, 9, produceRequest)
+    one.ask(Heartbeat, 4, heartbeat)
+    await one.frame()
+    one.ask(Produce, 9, produceRequest)
+    one.ask(Produce, 9, produceRequest)
+    await turns()
+    t.same(seen, [false, false, true])
   })
   t.test('a request without a response leaves no gap', async (t) => {
     const quiet = handler(Produce, unrestricted, () => noResponse, { isPipelined: true })
