@@ -87,6 +87,13 @@ export class HandOver implements TurnWatcher, QueuedLeader {
     return transfer
   }
 
+  /** If the broker is stopping, brings this transfer forward, and returns whether the leadership is gone or soon will be. */
+  hurryForStop(): boolean {
+    const { raft, host } = this.#context
+    if (host.conditionOf(brokerOf(raft.id)) !== 'stopping') return false
+    return raft.leader === null || this.isTransferring || host.transfers.hurry(this)
+  }
+
   /** Starts the transfer that a defect calls for, and returns whether it has. The repair sets its own pace. */
   leaveFor(defect: ReplicaDefect): boolean {
     const transfer = this.#choose(null, defect)

@@ -84,7 +84,10 @@ export interface Replica {
     ReplicaSpace,
     'state' | 'isShort' | 'lacksMajority' | 'refusal' | 'deletionFor' | 'unlessDiskHangs' | 'accept'
   >
-  readonly handOver: Pick<HandOver, 'review' | 'leaveFor' | 'pin' | 'unpin' | 'transferredEpoch'>
+  readonly handOver: Pick<
+    HandOver,
+    'review' | 'hurryForStop' | 'leaveFor' | 'pin' | 'unpin' | 'transferredEpoch'
+  >
 
   /**
    * Appends one batch on the leader: writes its base offset and epoch into `batch` (both outside its CRC).

@@ -14,6 +14,8 @@ export interface QueuedLeader {
 export const transfersInFlightMax = 16
 /** A transfer that takes longer no longer holds up the others. */
 export const transferSlotMs = 500
+/** Eight rounds of transfers, which take less than the 300 ms for which sarama retries a batch by default. */
+export const hurriedMax = 8 * transfersInFlightMax
 const pollMs = 10
 /** Transfers with shorter pauses between them are spread over the brokers together. */
 const seriesGapMs = 1000
@@ -22,6 +24,8 @@ export class TransferQueue {
   readonly #clock: Pick<Clock, 'monotonic'>
   readonly #scope: TaskScope
   readonly #waiting = new Set<QueuedLeader>()
+  /** The waiting leaders that go first. */
+  readonly #hurried = new Set<QueuedLeader>()
   /** When each transfer began. */
   readonly #inFlight = new Map<QueuedLeader, number>()
   /** The transfers of the latest series, by target broker. */
@@ -42,6 +46,12 @@ export class TransferQueue {
     if (this.#scope.isCancelled) return
     this.#waiting.add(leader)
     this.#startNext()
+  }
+
+  /** Moves a waiting leader ahead of the others unless too many are there already, and returns whether it is ahead. */
+  hurry(leader: QueuedLeader): boolean {
+    if (this.#waiting.has(leader) && this.#hurried.size < hurriedMax) this.#hurried.add(leader)
+    return this.#hurried.has(leader)
   }
 
   /**
@@ -71,12 +81,15 @@ export class TransferQueue {
 
   #startNext(): void {
     const nowMs = this.#clock.monotonic()
-    for (const leader of this.#waiting) {
-      if (this.#inFlight.size >= transfersInFlightMax || nowMs < this.#nextStartMs) break
-      this.#waiting.delete(leader)
-      if (!leader.startTransfer()) continue
-      this.#inFlight.set(leader, this.#clock.monotonic())
-      this.#nextStartMs += this.#gapMs
+    for (const leaders of [this.#hurried, this.#waiting]) {
+      for (const leader of leaders) {
+        if (this.#inFlight.size >= transfersInFlightMax || nowMs < this.#nextStartMs) break
+        this.#hurried.delete(leader)
+        this.#waiting.delete(leader)
+        if (!leader.startTransfer()) continue
+        this.#inFlight.set(leader, this.#clock.monotonic())
+        this.#nextStartMs += this.#gapMs
+      }
     }
     if (this.#isPolling || this.#inFlight.size + this.#waiting.size === 0) return
     this.#isPolling = true

@@ -179,6 +179,7 @@ export class FakeReplica implements Replica {
     leaveFor: () => false,
     pin() {},
     unpin() {},
+    hurryForStop: () => false,
     transferredEpoch: null,
   }
   transferLeadership(): void {}

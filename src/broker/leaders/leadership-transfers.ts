@@ -151,7 +151,7 @@ export class LeadershipTransfers {
    * While clients are active, the transfers are spread over at most half of that time, so that the clients do not all
    * connect and log in to the successors at once. The gaps shrink with the number of partitions.
    *
-   * A producer of unsequenced batches is refused until its partitions have moved (produced-batch.ts), which ends the pacing.
+   * A producer of unsequenced batches is refused while its partitions move (produced-batch.ts), which ends the pacing.
    */
   async transferAllLeadership(timeoutMs: number, activeClients: () => ActiveClients): Promise<void> {
     const { clock, settings, host } = this.#options

@@ -146,12 +146,13 @@ export class ProducedBatch implements OrderedBatch {
 
   /**
    * A stopping broker takes no more batches from a producer that needs prompt refusals. They would wait for a commit or a
-   * transfer, and so delay the refusals behind them until the producer has found the successor.
+   * transfer, and so delay the refusals behind them until the producer has found the successor. A partition that cannot move
+   * soon is still served, or the producer would run out of retries.
    */
   #awaitsSuccessor({ replica }: Partition): boolean {
-    const { broker, produceOrder } = this.#terms.context
+    const { produceOrder } = this.#terms.context
     if (this.#retryOrder !== produceOrder || !produceOrder.needsPromptRefusals) return false
-    return broker.membership.conditions.of(broker.nodeId) === 'stopping' && replica.voters.length > 1
+    return replica.handOver.hurryForStop()
   }
 
   /** Appends the batch at once if possible, and otherwise in its turn. */

@@ -8,6 +8,7 @@ import { FindCoordinator } from '../../../src/protocol/apis/find-coordinator.ts'
 import { Produce } from '../../../src/protocol/apis/produce.ts'
 import { ShareGroupHeartbeat } from '../../../src/protocol/apis/share-group-heartbeat.ts'
 import type { RequestInput } from '../../../src/protocol/notation.ts'
+import { transfersInFlightMax } from '../../../src/replica/transfer-queue.ts'
 import { batchOf } from '../../handlers/fixture.ts'
 import { Member } from '../../handlers/share/member.ts'
 import type { NodeClient } from '../../support/node.ts'
@@ -188,6 +189,22 @@ t.test('no refusal for a pipelining producer without idempotence waits behind a 
     const ms = await stopped
     t.ok(ms < 1000, `the stop is not paced: ${ms} ms`)
     t.same(cluster.eventsOf(1, 'leadership.kept'), [])
+  }),
+)
+
+t.test('a partition whose producer is refused moves ahead of the others', (t) =>
+  SimulatedCluster.run({ brokers: 3 }, async (cluster) => {
+    const { topicId, led } = await startWithTopic(cluster, 60)
+    const client = await connectTo(cluster, 1)
+    const last = led.at(-1) ?? -1
+    await Promise.all([produceTo(client, last), produceTo(client, last)])
+    const transfers = () => cluster.eventsOf(1, 'replica.leader.transfer')
+    const before = transfers().length
+    const stopped = cluster.stop(1)
+    while (transfers().length === before) await cluster.pass(1)
+    t.equal(await produceTo(client, last), 'NOT_LEADER_OR_FOLLOWER')
+    await stopped
+    t.has(transfers()[before + transfersInFlightMax], { replica: `${topicId}-${last}` })
   }),
 )
 
