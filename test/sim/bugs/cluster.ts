@@ -8,8 +8,8 @@ export const clusterBugs: readonly Bug[] = [
   {
     name: 'a vote is not stored',
     caughtBy: /leads epoch \d+, and so does/,
-    seed: 11,
-    scenario: threeBrokers(...votersCrash),
+    seed: 0,
+    scenario: votersCrash,
     edits: [
       edit(
         'replica/hard-state-file',

@@ -108,25 +108,24 @@ export const successorsDie: readonly Fault[] = [
 ]
 
 /**
- * The leader of the first partition is killed; its successor is isolated, and the voters lose their power.
+ * All brokers lose their power. The next leader of the first partition is isolated, and its voters lose their power again.
+ * An election after a restart takes its epoch from the wall clock's second, so two of them compete for an epoch only
+ * within one second. Each follows its power loss by almost 500 ms, which puts the first at the start of a second.
  */
-export const votersCrash: readonly Fault[] = [
-  ...every(700, (atMs) => ({
-    kind: 'attackAfterEvent',
-    atMs,
-    afterMs: 0,
-    attack: 'isolateAndCrashVoters',
-    forMs: 400,
-    partition: 0,
-  })),
-  ...every(700, (atMs) => ({
-    kind: 'attackLeader',
-    atMs: atMs + 1,
-    partition: 0,
-    attack: 'kill',
-    forMs: 300,
-  })),
-]
+export const votersCrash = (plan: Plan): Plan => {
+  const faults = [600, 2600, 4600].flatMap((atMs): Fault[] => [
+    { kind: 'losePowerOfAll', atMs, downMs: 5 },
+    {
+      kind: 'attackAfterEvent',
+      atMs: atMs + 1,
+      afterMs: 0,
+      attack: 'isolateAndCrashVoters',
+      forMs: 1000,
+      partition: 0,
+    },
+  ])
+  return { ...threeBrokers(...faults)(plan), durationMs: 6000 }
+}
 
 export const powerFailures = every(600, (atMs) => ({ kind: 'losePowerOfAll', atMs, downMs: 20 }))
 
