@@ -3,9 +3,9 @@
  * before the bugs are planted.
  */
 
-import { register } from 'node:module'
 import { inspect } from 'node:util'
 import { parentPort, workerData } from 'node:worker_threads'
+import { registerEdits } from '../sim/bugs/loader.ts'
 import { FuzzCase } from './fuzz-case.ts'
 import type { FuzzRun, Report } from './runner.ts'
 import { targets } from './targets.ts'
@@ -38,7 +38,7 @@ for (const method of ['alloc', 'allocUnsafe', 'allocUnsafeSlow'] as const) {
     return allocate(size, ...rest)
   }
 }
-if (run.edits !== undefined) register(new URL('../sim/bugs/loader.js', import.meta.url), { data: run.edits })
+if (run.edits !== undefined) registerEdits(run.edits)
 
 const target = await targets[run.target]()
 for (let seed = run.seed; seed < run.seed + run.cases && Date.now() < run.untilMs; seed++) {

@@ -2,13 +2,14 @@
  * A process of pool.ts: runs one task at a time and sends the result back. The bug that its argument names is
  * planted while the process runs.
  */
-import { register } from 'node:module'
+
 import { editedBugs } from './bugs/edited-bugs.ts'
+import { registerEdits } from './bugs/loader.ts'
 import type { Result, Task } from './pool.ts'
 
 const name = process.argv[2] ?? ''
 const edits = editedBugs.find((bug) => bug.name === name)?.edits
-if (edits !== undefined) register(new URL('./bugs/loader.js', import.meta.url), { data: edits })
+if (edits !== undefined) registerEdits(edits)
 // Imported only now, because the edits must be registered before the code is loaded.
 const { planAgainst, bugs } = await import('./bugs/bugs.ts')
 const { combinedPlanFor, flagsOf } = await import('./modes.ts')

@@ -1,11 +1,11 @@
 /** Plants the bug that the argument names, and prints the first violation that catches it. */
-import { register } from 'node:module'
+import { registerEdits } from '../../sim/bugs/loader.ts'
 import { composedBugs, huntSteps } from './bugs.ts'
 
 const seedsMax = 40
 const bug = composedBugs.find(({ name }) => name === process.argv[2])
 if (bug === undefined) throw new Error(`there is no bug '${process.argv[2]}'`)
-register(new URL('../../sim/bugs/loader.js', import.meta.url), { data: bug.edits })
+registerEdits(bug.edits ?? [])
 const { Scenario } = await import('./scenario.ts')
 
 for (let { seed } = bug; seed < bug.seed + seedsMax; seed++) {

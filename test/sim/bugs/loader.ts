@@ -1,30 +1,21 @@
-/**
- * A loader hook of Node that changes the source of the code under test. Node runs it in a thread of its own.
- */
+/** Changes the source of the code under test while Node loads it. */
 
+import { registerHooks } from 'node:module'
 import { posix } from 'node:path'
 import type { Edit } from './bug.ts'
 
-interface Loaded {
-  readonly source?: string | ArrayBuffer | Uint8Array
-}
-
-let edits: readonly Edit[] = []
-
-export function initialize(given: readonly Edit[]): void {
-  edits = given
-}
-
-export async function load<C>(
-  url: string,
-  context: C,
-  nextLoad: (url: string, context: C) => Promise<Loaded>,
-): Promise<Loaded> {
-  const loaded = await nextLoad(url, context)
-  const file = edits.find((edit) => url.endsWith(posix.join('/src', edit.file)))?.file
-  if (file === undefined) return loaded
-  const source = Buffer.from((loaded.source ?? '') as Uint8Array).toString()
-  return { ...loaded, source: edited(source, file, edits) }
+/** Applies the edits to the modules that this thread loads from now on. */
+export function registerEdits(edits: readonly Edit[]): void {
+  registerHooks({
+    load(url, context, nextLoad) {
+      const loaded = nextLoad(url, context)
+      const file = edits.find((edit) => url.endsWith(posix.join('/src', edit.file)))?.file
+      if (file === undefined) return loaded
+      const source =
+        typeof loaded.source === 'string' ? loaded.source : new TextDecoder().decode(loaded.source)
+      return { ...loaded, source: edited(source, file, edits) }
+    },
+  })
 }
 
 /**
