@@ -1,29 +1,30 @@
 /** Bugs of transactions: in partitions, in their coordinator and in the offsets of groups. */
+import type { Fault } from '../faults.ts'
 import type { Plan } from '../plan.ts'
 import { type Bug, edit } from './bug.ts'
-import { clusterWith, every } from './scenarios.ts'
+import { clusterWith } from './scenarios.ts'
 
 /** Several producers and consumers of transactions, and hardly anything else. */
 const transactional =
-  (scenario: (plan: Plan) => Plan) =>
+  (scenario: (plan: Plan) => Plan, producers = 3) =>
   (plan: Plan): Plan => {
     const clients = { producers: 0, rawProducers: 1, readers: 1, offsetCommitters: 0, offsetListers: 0 }
     const changed = scenario(plan)
     const replicas = changed.brokers.length
-    const transactions = { producers: 3, transactionalIds: 3, consumers: 2, partitions: 2, replicas }
+    const transactions = { producers, transactionalIds: producers, consumers: 2, partitions: 2, replicas }
     return { ...changed, clients: { ...changed.clients, ...clients }, transactions }
   }
 
 const calm = transactional(clusterWith(1, []))
-const restarts = transactional(
-  clusterWith(
-    1,
-    every(400, (atMs) => ({ kind: 'kill', atMs, node: 1, downMs: 20 })),
-  ),
-)
 
-/** Between a decision and the end of its transaction lies at least one sync. */
-const slowRestarts = (plan: Plan): Plan => ({ ...restarts(plan), syncMaxMs: 30 })
+/**
+ * Between a decision and the end of its transaction lies at least one sync, so the disk is slow. The kills begin when
+ * the topics exist, and leave many producers the time to reach their decisions.
+ */
+function slowRestarts(plan: Plan): Plan {
+  const kills = [1800, 2600, 3400].map((atMs): Fault => ({ kind: 'kill', atMs, node: 1, downMs: 20 }))
+  return { ...transactional(clusterWith(1, kills), 10)(plan), syncMaxMs: 30 }
+}
 
 /** That check alone would refuse a read above the last stable offset. */
 const withoutOpenRangeCheck = edit(
@@ -53,7 +54,7 @@ export const transactionBugs: readonly Bug[] = [
   {
     name: 'a new coordinator does not complete transactions',
     caughtBy: /is decided up to|is in state Prepare/,
-    seed: 5,
+    seed: 0,
     scenario: slowRestarts,
     edits: [edit('broker/transactions/transactions-topic', 'of listed', 'of []')],
   },
