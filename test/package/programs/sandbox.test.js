@@ -1,5 +1,5 @@
 // Under jest, what Node's own modules create is no instance of the global Error, RangeError or Promise.
-const { mkdtempSync } = require('node:fs')
+const { globSync, mkdtempSync, readFileSync } = require('node:fs')
 const { readFile } = require('node:fs/promises')
 const { createRequire } = require('node:module')
 const { promisify } = require('node:util')
@@ -94,10 +94,22 @@ test('the console is served', async () => {
   expect(await response.text()).toBe(await readFile(page, 'utf8'))
 })
 
-test('every entry point and every dependency loads', () => {
+/** These are only ES modules. The command line runs in a process of its own, so jest never has to load them. */
+const commandLineDependencies = ['commander', 'cross-spawn']
+
+test('no file of the CommonJS copy names a dependency of the command line', () => {
+  const directory = require.resolve('lograft/package.json').replace('package.json', 'build/commonjs')
+  const files = globSync('**/*.js', { cwd: directory })
+  expect(files.length).toBeGreaterThan(0)
+  const specifier = new RegExp(`["'](${commandLineDependencies.join('|')})["'/]`)
+  expect(files.filter((file) => specifier.test(readFileSync(`${directory}/${file}`, 'utf8')))).toHaveLength(0)
+})
+
+test('every entry point and every other dependency loads', () => {
   const { exports, dependencies } = require('lograft/package.json')
   for (const path of Object.keys(exports)) expect(require(`lograft${path.slice(1)}`)).toBeDefined()
   // Bundled dependencies are below lograft, where the application does not find them.
   const requireAsLograft = createRequire(require.resolve('lograft/package.json'))
-  for (const name of Object.keys(dependencies)) expect(requireAsLograft(name)).toBeDefined()
+  for (const name of Object.keys(dependencies))
+    if (!commandLineDependencies.includes(name)) expect(requireAsLograft(name)).toBeDefined()
 })
