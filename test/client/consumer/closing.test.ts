@@ -92,14 +92,32 @@ t.test('a closed consumer does not look for its position any more', async (t) =>
   const { broker, clock, consumer } = await fixture(t, new Log())
   let asked = 0
   broker.on(ListOffsets, () => {
-    asked++
+    if (++asked === 2) void consumer.close()
     return hangUp
   })
-  const loop = take(consumer, 1)
-  await until('the consumer asks for its position', () => asked > 1)
-  await consumer.close()
-  t.same(await loop, [])
-  const before = asked
+  t.same(await take(consumer, 1), [])
   await clock.pass(100)
-  t.equal(asked, before)
+  t.equal(asked, 2)
 })
+
+t.test(
+  'a consumer that is closed at any moment completes at most one attempt to find its position',
+  async (t) => {
+    for (let delayMs = 1; delayMs <= 12; delayMs++) {
+      const { broker, clock, consumer } = await fixture(t, new Log())
+      let asked = 0
+      let askedAtClose = 0
+      broker.on(ListOffsets, () => {
+        if (++asked === 1)
+          clock.setTimer(delayMs, () => {
+            askedAtClose = asked
+            void consumer.close()
+          })
+        return hangUp
+      })
+      await take(consumer, 1)
+      await clock.pass(100)
+      t.ok(asked <= askedAtClose + 1, `closed after ${delayMs} ms`)
+    }
+  },
+)
