@@ -10,7 +10,7 @@ export { alterConfigs, configOfEach, numericConfig, ownConfigsOf } from './admin
 export { featureLevelOf, findFeatureLevel } from './admin/admin-features.ts'
 export { groupOffsets, type PlacedReset, resetOffsets } from './admin/admin-groups.ts'
 export { availableLogDirs, reportStorage } from './admin/admin-log-dirs.ts'
-export { checkQueueSupported, setUpQueueGroup } from './admin/admin-queues.ts'
+export { checkQueueSupported, queueGroupDefaults, setUpQueueGroup } from './admin/admin-queues.ts'
 export { hasHistories } from './admin/admin-remote-topics.ts'
 export { createTopics } from './admin/admin-topics.ts'
 export {

@@ -82,11 +82,16 @@ const deadLetterDefaults = plainConfigs({
   'retention.bytes': -1,
   'max.message.bytes': deadLetterBytesMax,
 })
-const groupDefaults = plainConfigs({
-  ...queueGroupConfigs,
-  'lograft.share.backoff.ms': '5s',
-  'lograft.share.backoff.jitter': 0.2,
-})
+
+/** Returns the configs that the group of a new queue gets without options. */
+export function queueGroupDefaults(queue: string): Configs {
+  return plainConfigs({
+    ...queueGroupConfigs,
+    'lograft.share.backoff.ms': '5s',
+    'lograft.share.backoff.jitter': 0.2,
+    [deadLetterConfig]: defaultDeadLetterTopic(queue),
+  })
+}
 
 export async function createQueue(
   cluster: Cluster,
@@ -128,7 +133,7 @@ export async function setUpQueueGroup(
   const stored = await ownConfigs(cluster, group)
   const letters = options.deadLetterTopic ?? (stored[deadLetterConfig] || defaultDeadLetterTopic(name))
   const groupConfigs = {
-    defaults: { ...groupDefaults, [deadLetterConfig]: letters },
+    defaults: { ...queueGroupDefaults(name), [deadLetterConfig]: letters },
     given: { ...(stored[deadLetterConfig] === '' && { [deadLetterConfig]: letters }), ...given.group },
   }
   await setConfigs(cluster, group, stored, groupConfigs, { validateOnly: true })

@@ -1,21 +1,11 @@
 /** Compares the configs of a queue's group with those that a file declares, and with those of a new queue. */
 import type { Admin } from '../../../client/client.ts'
+import { queueGroupDefaults } from '../../../client/internal.ts'
 import { copyRecordConfig, deadLetterTopicConfig } from '../../config/group-settings.ts'
-import { defaultDeadLetterTopic } from '../../protocol/queues.ts'
 import type { GroupConfigs } from './declaration.ts'
 import { becomesQueue, isSame, type TopicDifference } from './topic-difference.ts'
 
 type StoredConfigs = Readonly<Record<string, string>>
-
-/** What `createQueue` sets on a group. A test keeps the two equal. */
-const newQueueConfigs = (queue: string): StoredConfigs => ({
-  [copyRecordConfig]: 'true',
-  [deadLetterTopicConfig]: defaultDeadLetterTopic(queue),
-  'lograft.share.backoff.jitter': '0.2',
-  'lograft.share.backoff.ms': '5000',
-  'share.auto.offset.reset': 'earliest',
-  'share.isolation.level': 'read_committed',
-})
 
 /** Pruning spares these, because they decide where failed jobs are kept and who can read them. */
 const protective = [deadLetterTopicConfig, copyRecordConfig]
@@ -32,7 +22,7 @@ export async function readGroupConfigs(admin: Admin, queue: string): Promise<Sto
 
 /** Returns the configs in which a group differs from that of a new queue, sorted by name. */
 export function customGroupConfigs(queue: string, stored: StoredConfigs): GroupConfigs {
-  const defaults = newQueueConfigs(queue)
+  const defaults = queueGroupDefaults(queue)
   const names = Object.keys({ ...defaults, ...stored }).sort()
   const custom = names.filter((name) => !isSameOrUnset(name, defaults[name] ?? null, stored[name]))
   return Object.fromEntries(custom.map((name) => [name, stored[name] ?? null]))
@@ -50,7 +40,7 @@ export async function withGroupDifference(
 ): Promise<TopicDifference> {
   const { name: queue, groupConfigs: declared } = difference.declared
   if (declared === undefined) return difference
-  const defaults = newQueueConfigs(queue)
+  const defaults = queueGroupDefaults(queue)
   const isNew = becomesQueue(difference)
   const stored = { ...(isNew && defaults), ...(await readGroupConfigs(admin, queue)) }
   const omitted = Object.entries(customGroupConfigs(queue, stored)).filter(
