@@ -38,7 +38,7 @@ async function discardsFailed(cluster: Cluster, { groupId, topics }: ShareSettin
   if (shareVersion < deadLettersShareVersion) return shareVersion > 0
   const configs = new GroupConfigCache(cluster, groupId)
   const found = await configs.read()
-  // A broker that supports the level checks the group at the join, even before the cluster has reached it.
+  // A broker that supports feature level 10 checks the group at the join, even while the cluster is at a lower level.
   if (found === null && maxLevel < brokersCheckSinceLevel) {
     throw new BrokerRefused(
       'GROUP_AUTHORIZATION_FAILED',

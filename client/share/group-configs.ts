@@ -35,7 +35,7 @@ export class GroupConfigCache {
     this.groupId = groupId
   }
 
-  /** The result of the last read; null if they are unknown. */
+  /** The group's configs as they were last read, or null if they are unknown. */
   get cached(): GroupConfigs | null {
     return this.#configs
   }

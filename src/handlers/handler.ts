@@ -13,16 +13,20 @@ import type { ErrorFields } from './request-parts.ts'
 
 export { type NoResponse, noResponse, type RequestContext } from './request-context.ts'
 
+/**
+ * How a request is ordered with the others on its connection.
+ *
+ * - 'serial': It waits for the requests before it, and those after it wait for it.
+ * - 'pipelined': The handler does all that depends on the order of requests before its first await, so the next
+ *   pipelined request may start while this one is in progress.
+ * - 'deferrable': It waits for the requests before it, but pipelined ones may start meanwhile, because they do not
+ *   depend on it.
+ */
+type Ordering = 'serial' | 'pipelined' | 'deferrable'
+
 export interface ApiHandler {
   readonly api: AnyApi
-  /**
-   * A pipelined handler does all that depends on the order of requests before its first await. So the
-   * connection may start the next pipelined request while this one is in progress. All other requests wait
-   * for those before them.
-   */
-  readonly isPipelined: boolean
-  /** Whether pipelined requests may start while this one waits for those before it, because they do not depend on it. */
-  readonly isDeferrable: boolean
+  readonly ordering: Ordering
   /**
    * Whether the request's pooled buffer is released when the request completes. The handler must then retain whatever
    * it needs for longer.
@@ -47,8 +51,7 @@ export function handler<A extends AnyApi>(
   { guard }: NoInfer<Access<A>> | typeof unrestricted,
   handle: (request: RequestOf<A>, context: RequestContext) => Handled<A>,
   options: {
-    isPipelined?: boolean
-    isDeferrable?: boolean
+    ordering?: Ordering
     releasesFrame?: boolean
     hurriesFetch?: boolean
     refuse?: (error: ErrorFields) => ResponseInput<A>
@@ -64,8 +67,7 @@ export function handler<A extends AnyApi>(
   const handleAllowed = withCopyGuard(api, guard, isWide === false ? handle : handleInTurn)
   return {
     api,
-    isPipelined: options.isPipelined ?? false,
-    isDeferrable: options.isDeferrable ?? false,
+    ordering: options.ordering ?? 'serial',
     releasesFrame: options.releasesFrame ?? false,
     hurriesFetch: options.hurriesFetch,
     refuse: options.refuse,

@@ -408,7 +408,8 @@ export class ClientConnection implements Caller, ProducerConnection, WaitingRead
 
   /** Charges a large response that its handler has not limited to the free memory, as a fetch does. */
   #hasMemoryFor({ handler }: Route, response: EncodedResponse, bytes: number): boolean {
-    if (bytes <= shortBytes || handler.isPipelined || this.#reservedBytes > 0 || this.isClosed) return true
+    if (bytes <= shortBytes || handler.ordering === 'pipelined' || this.#reservedBytes > 0 || this.isClosed)
+      return true
     if (response === null || response.references.length > 0 || !response.buffers.every(isInMemory))
       return true
     if (!this.#listener.responseMemory.tryCharge(bytes)) return false

@@ -31,6 +31,8 @@ export interface PipelinedCount {
 /** A deferred request is decoded without waiting for heap, so it must be small. */
 const deferredBytesMax = 16 * 1024
 
+const isPipelined = (route: Route): boolean => route.handler.ordering === 'pipelined'
+
 export class RequestPipeline {
   readonly #requestsMax: number
   readonly #pipelinedMax: number
@@ -61,23 +63,23 @@ export class RequestPipeline {
 
   /** Whether a request and an earlier one, whose response has not been sent, are both pipelined. */
   overlaps(route: Route): boolean {
-    return route.handler.isPipelined && this.#requests.some((earlier) => earlier.route.handler.isPipelined)
+    return isPipelined(route) && this.#requests.some((earlier) => isPipelined(earlier.route))
   }
 
   get #isOpenAtEnd(): boolean {
     const last = this.#requests.at(-1)
-    return last !== undefined && (last.route.handler.isPipelined || last.turn !== null)
+    return last !== undefined && (isPipelined(last.route) || last.turn !== null)
   }
 
   #defers(route: Route, frameBytes: number): boolean {
-    return route.handler.isDeferrable && frameBytes <= deferredBytesMax && this.#isOpenAtEnd
+    return route.handler.ordering === 'deferrable' && frameBytes <= deferredBytesMax && this.#isOpenAtEnd
   }
 
   mayStart(route: Route, frameBytes: number): boolean {
     if (this.isEmpty) return true
     if (this.#requests.length >= this.#requestsMax || this.pauses.size > 0) return false
     if (this.#inProgress === 0) return true
-    const joins = route.handler.isPipelined ? this.#isOpenAtEnd : this.#defers(route, frameBytes)
+    const joins = isPipelined(route) ? this.#isOpenAtEnd : this.#defers(route, frameBytes)
     return joins && this.#pipelined.count < this.#pipelinedMax
   }
 

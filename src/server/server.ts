@@ -190,7 +190,7 @@ export class Server {
     let clients: ActiveClients = 'none'
     for (const [connection, arrival] of this.#connections) {
       if (arrival !== 'accepted' || !connection.isActive(nowMs)) continue
-      if (connection.produceOrder.needsPromptRefusals) return 'unsequenced'
+      if (connection.produceOrder.needsPromptRefusals) return 'non-idempotent'
       clients = 'ordinary'
     }
     return clients

@@ -82,7 +82,7 @@ t.test('a produce request counts until it is complete, even if its client has di
   const waiting: (() => void)[] = []
   const wait = () => new Promise<typeof noResponse>((resolve) => waiting.push(() => resolve(noResponse)))
   const { server, client } = await startServer([
-    handler(Produce, unrestricted, wait, { isPipelined: true, releasesFrame: true }),
+    handler(Produce, unrestricted, wait, { ordering: 'pipelined', releasesFrame: true }),
   ])
   const one = await client()
   const partitionData = [{ index: 0, records: [Buffer.alloc(10_000)] }]

@@ -65,7 +65,10 @@ t.test('requests get their responses wherever the stream is split', async (t) =>
 t.test('responses leave in the order of the requests', async (t) => {
   t.test('produce requests are in progress together, whichever completes first', async (t) => {
     const { calls, wait } = later<{ responses: [] }>()
-    const { client } = await startServer([handler(Produce, unrestricted, wait, { isPipelined: true }), beat])
+    const { client } = await startServer([
+      handler(Produce, unrestricted, wait, { ordering: 'pipelined' }),
+      beat,
+    ])
     const one = await client()
     for (const id of [1, 2, 3]) one.ask(Produce, 9, produceRequest, id)
     one.ask(Heartbeat, 4, heartbeat, 4)
@@ -90,7 +93,7 @@ t.test('responses leave in the order of the requests', async (t) => {
     let beats = 0
     const { client } = await startServer([
       handler(ListGroups, unrestricted, lists.wait),
-      handler(Produce, unrestricted, produces.wait, { isPipelined: true }),
+      handler(Produce, unrestricted, produces.wait, { ordering: 'pipelined' }),
       handler(Heartbeat, unrestricted, () => ({ errorCode: ++beats })),
     ])
     const one = await client()
@@ -116,8 +119,8 @@ t.test('responses leave in the order of the requests', async (t) => {
     const { calls, wait } = later<{ responses: [] }>()
     let beats = 0
     const { client, server } = await startServer([
-      handler(Produce, unrestricted, wait, { isPipelined: true }),
-      handler(Heartbeat, unrestricted, () => ({ errorCode: ++beats }), { isDeferrable: true }),
+      handler(Produce, unrestricted, wait, { ordering: 'pipelined' }),
+      handler(Heartbeat, unrestricted, () => ({ errorCode: ++beats }), { ordering: 'deferrable' }),
     ])
     const one = await client()
     one.ask(Produce, 9, produceRequest, 1)
@@ -155,7 +158,10 @@ t.test('responses leave in the order of the requests', async (t) => {
   t.test('a deferred request waits while its client has too many unread responses', async (t) => {
     const { calls, wait } = later<{ responses: [] }>()
     const { client, server } = await startServer(
-      [handler(Produce, unrestricted, wait, { isPipelined: true }), { ...bytesAsked, isDeferrable: true }],
+      [
+        handler(Produce, unrestricted, wait, { ordering: 'pipelined' }),
+        { ...bytesAsked, ordering: 'deferrable' },
+      ],
       { connectionOutboundBytesMax: 1_000_000 },
     )
     const one = await client()
@@ -179,8 +185,8 @@ t.test('responses leave in the order of the requests', async (t) => {
       return { responses: [] }
     }
     const { client } = await startServer([
-      handler(Produce, unrestricted, produce, { isPipelined: true }),
-      handler(Heartbeat, unrestricted, later<{ errorCode: number }>().wait, { isDeferrable: true }),
+      handler(Produce, unrestricted, produce, { ordering: 'pipelined' }),
+      handler(Heartbeat, unrestricted, later<{ errorCode: number }>().wait, { ordering: 'deferrable' }),
     ])
     const one = await client()
     one.ask(Produce, 9, produceRequest)
@@ -192,7 +198,7 @@ t.test('responses leave in the order of the requests', async (t) => {
     t.same(seen, [false, false, true])
   })
   t.test('a request without a response leaves no gap', async (t) => {
-    const quiet = handler(Produce, unrestricted, () => noResponse, { isPipelined: true })
+    const quiet = handler(Produce, unrestricted, () => noResponse, { ordering: 'pipelined' })
     const { client } = await startServer([quiet, beat])
     const one = await client()
     one.ask(Heartbeat, 4, heartbeat, 1)
@@ -273,7 +279,9 @@ t.test('an invalid request closes only its own connection, and one event says wh
 
 t.test('a failed request drops those after it, and not those before it', async (t) => {
   const { calls, wait } = later<{ responses: [] }>()
-  const { client, server } = await startServer([handler(Produce, unrestricted, wait, { isPipelined: true })])
+  const { client, server } = await startServer([
+    handler(Produce, unrestricted, wait, { ordering: 'pipelined' }),
+  ])
   const one = await client()
   for (const id of [1, 2, 3]) one.ask(Produce, 9, produceRequest, id)
   await turns()
@@ -307,7 +315,10 @@ t.test('a flood of bad connections does not flood the log', async (t) => {
 t.test('pipelined requests are bounded, for one connection and for all together', async (t) => {
   const { calls, wait } = later<{ responses: [] }>()
   const limits = { connectionRequestsMax: '4', 'queued.max.requests': '5' }
-  const { client } = await startServer([handler(Produce, unrestricted, wait, { isPipelined: true })], limits)
+  const { client } = await startServer(
+    [handler(Produce, unrestricted, wait, { ordering: 'pipelined' })],
+    limits,
+  )
   const [one, two] = [await client(), await client()]
   for (let id = 1; id <= 10; id++) one.ask(Produce, 9, produceRequest, id)
   await turns()
@@ -610,7 +621,7 @@ t.test('over real sockets no client has a turn of the event loop to itself', asy
       serve('greedy', topicData[0]?.partitionData[0]?.records?.[0]?.length ?? 0)
       return { responses: [] }
     },
-    { isPipelined: true },
+    { ordering: 'pipelined' },
   )
   const settings = {
     connectionTurnRequestsMax: String(requestsMax),

@@ -41,7 +41,7 @@ async function start(settings: SettingValues = {}) {
       principals.push(principal)
       return { errorCode: 0 }
     },
-    { isPipelined: true },
+    { ordering: 'pipelined' },
   )
   const handlers = [apiVersionsHandler(() => []), saslHandshakeHandler, saslAuthenticateHandler, beat]
   const fixture = await startServer(handlers, { ...saslSettings, ...settings })
@@ -222,8 +222,8 @@ t.test('no response takes the place of a deferred request whose session has expi
     [
       saslHandshakeHandler,
       saslAuthenticateHandler,
-      handler(Heartbeat, unrestricted, () => commit.promise, { isPipelined: true }),
-      { ...apiVersionsHandler(() => []), isDeferrable: true },
+      handler(Heartbeat, unrestricted, () => commit.promise, { ordering: 'pipelined' }),
+      { ...apiVersionsHandler(() => []), ordering: 'deferrable' },
     ],
     { ...saslSettings, 'connections.max.reauth.ms': 60_000 },
   )

@@ -31,8 +31,8 @@ export interface LeadershipTransfersOptions {
   readonly onEvent: (event: BrokerEvent) => void
 }
 
-/** The clients of a stopping broker. They are 'unsequenced' if a producer without idempotence pipelines its batches. */
-export type ActiveClients = 'none' | 'ordinary' | 'unsequenced'
+/** The clients of a stopping broker. They are 'non-idempotent' if such a producer pipelines its batches. */
+export type ActiveClients = 'none' | 'ordinary' | 'non-idempotent'
 
 const reviewMs = 1000
 /** How often the outcome of a transfer is polled. */
@@ -151,7 +151,7 @@ export class LeadershipTransfers {
    * While clients are active, the transfers are spread over at most half of that time, so that the clients do not all
    * connect and log in to the successors at once. The gaps shrink with the number of partitions.
    *
-   * A producer of unsequenced batches is refused while its partitions move (produced-batch.ts), which ends the pacing.
+   * A non-idempotent producer is refused while its partitions move (produced-batch.ts), which ends the pacing.
    */
   async transferAllLeadership(timeoutMs: number, activeClients: () => ActiveClients): Promise<void> {
     const { clock, settings, host } = this.#options

@@ -50,7 +50,7 @@ export const conditionalProduceHandler = handler(
       }),
     )
   },
-  { isPipelined: true, releasesFrame: true },
+  { ordering: 'pipelined', releasesFrame: true },
 )
 
 /**

@@ -42,7 +42,7 @@ export const importRecordsHandler = handler(
     }
   },
   // Requests can be pipelined, because each states the log end offset that it expects.
-  { isPipelined: true, releasesFrame: true },
+  { ordering: 'pipelined', releasesFrame: true },
 )
 
 /** @throws Refused if the topic is unknown or internal, or if this broker cannot serve the partition */

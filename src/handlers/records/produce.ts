@@ -29,7 +29,7 @@ const leaderHintsSince = 10
 const topicIdsSince = 13
 
 export const produceHandler = handler(Produce, produceAccess, produce, {
-  isPipelined: true,
+  ordering: 'pipelined',
   releasesFrame: true,
 })
 

@@ -25,7 +25,7 @@ export const describeSnapshotsHandler = handler(
       },
       (error) => ({ ...error, indexedVersion: -1, series: [], retired: [], stalled: [] }),
     ),
-  { isPipelined: true },
+  { ordering: 'pipelined' },
 )
 
 export const alterSnapshotsHandler = handler(
@@ -36,7 +36,7 @@ export const alterSnapshotsHandler = handler(
       () => alter(request, broker).then(() => noError),
       (error) => error,
     ),
-  { isPipelined: true },
+  { ordering: 'pipelined' },
 )
 
 async function alter(request: AlterRequest, broker: Broker): Promise<void> {

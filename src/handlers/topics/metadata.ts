@@ -66,7 +66,7 @@ export const metadataHandler = handler(
         : operationsOmitted,
     }
   },
-  { isDeferrable: true },
+  { ordering: 'deferrable' },
 )
 
 function namesOf(broker: Broker, requested: readonly RequestedTopic[]): string[] {

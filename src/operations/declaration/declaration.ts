@@ -37,7 +37,7 @@ interface DeclaredReference {
   readonly version: number | undefined
 }
 
-/** null stands for a config that is not set on the group. */
+/** The configs of a queue's group, by name. A value of null means that the config is not set. */
 export type GroupConfigs = Readonly<Record<string, string | null>>
 
 export interface TopicFields {

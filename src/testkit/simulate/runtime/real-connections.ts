@@ -19,7 +19,7 @@ function trackConnected(): WeakSet<Socket> {
 shared[connectedKey] ??= trackConnected()
 const connected = shared[connectedKey]
 
-/** Only a real socket takes its address from the prototype. */
+/** A simulated socket has no handle to ask for its address, so it has `remoteAddress` as its own property. */
 function isRealConnection(socket: Socket): boolean {
   if (socket.destroyed || Object.hasOwn(socket, 'remoteAddress')) return false
   const hasPeer = socket.remoteAddress !== undefined || connected.has(socket)

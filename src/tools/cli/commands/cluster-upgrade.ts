@@ -29,7 +29,7 @@ export function runClusterUpgrade(flags: UpgradeFlags): Promise<void> {
     else await print(outcomeText(from, to, dryRun))
     if (to >= newestLevel) return
     const advice = `the controller runs an earlier release: for feature level ${newestLevel}, upgrade the remaining brokers, then run this command again`
-    // Raising an earlier release to its own newest level is a step of the upgrade, and has succeeded.
+    // An upgrade begins by raising the old release to its newest level, so a run that raised the level must not fail.
     if (from < to) return printWarning(advice)
     throw new CommandError(advice)
   })
