@@ -8,6 +8,7 @@
 import { isError, messageOf } from '../../src/base/errors.ts'
 import { BoundedMap } from '../../src/base/maps.ts'
 import { timerDelay } from '../../src/base/timer-delay.ts'
+import type { RuleSet } from '../../src/formats/schema-rules.ts'
 import { exponentialBackoff } from '../base/backoff.ts'
 import { InvalidArgument, RegistryFailed } from '../base/errors.ts'
 import { type HttpFetch, httpsFetch } from '../base/https-fetch.ts'
@@ -86,6 +87,11 @@ interface FoundVersion extends Pick<SchemaVersion, 'subject' | 'id' | 'version' 
   readonly ruleSet?: object | undefined
 }
 
+interface IdentifiedSchema {
+  readonly id: number
+  readonly ruleSet: RuleSet | undefined
+}
+
 interface ErrorBody {
   readonly error_code?: number
   readonly message?: string
@@ -101,7 +107,7 @@ export class SchemaRegistry {
   readonly #fetch: HttpFetch
   readonly #settings: Settings
   readonly #schemas: BoundedMap<string, Promise<RegisteredSchema>>
-  readonly #ids: BoundedMap<string, Promise<number>>
+  readonly #ids: BoundedMap<string, Promise<IdentifiedSchema>>
   /** The index of the address that has responded last. */
   #current = 0
 
@@ -156,11 +162,7 @@ export class SchemaRegistry {
     references: readonly SchemaReference[] = [],
     schemaType: SchemaType = 'AVRO',
   ): Promise<number> {
-    return this.#id(`${subjectPath(subject)}/versions`, {
-      schema,
-      references,
-      schemaType,
-    })
+    return this.identify(subject, { schema, references, schemaType }, true).then(({ id }) => id)
   }
 
   /**
@@ -173,11 +175,7 @@ export class SchemaRegistry {
     references: readonly SchemaReference[] = [],
     schemaType: SchemaType = 'AVRO',
   ): Promise<number> {
-    return this.#id(subjectPath(subject), {
-      schema,
-      references,
-      schemaType,
-    })
+    return this.identify(subject, { schema, references, schemaType }, false).then(({ id }) => id)
   }
 
   /**
@@ -294,6 +292,17 @@ export class SchemaRegistry {
     throw new RegistryFailed(`schema registry: GET ${path}: the response has no cluster id`, 200, 0)
   }
 
+  /** @internal As `register` or `lookup`, but also returns the rules that the registry has given the schema. */
+  identify(subject: string, schema: NewSchema, registers: boolean): Promise<IdentifiedSchema> {
+    const path = subjectPath(subject) + (registers ? '/versions' : '')
+    const sent = bodyOf(schema)
+    return this.#cached(this.#ids, `${path} ${JSON.stringify(sent)}`, async () => {
+      const { id, ruleSet } = await this.#request<Partial<IdentifiedSchema>>('POST', path, sent)
+      if (typeof id === 'number' && id === (id | 0)) return { id, ruleSet }
+      throw new RegistryFailed(`schema registry: POST ${path}: the response has no schema id`, 200, 0)
+    })
+  }
+
   /** @internal As `lookup`, but never cached, and returns the whole version. */
   lookupVersion(subject: string, schema: NewSchema): Promise<FoundVersion> {
     return this.#request('POST', subjectPath(subject), schema)
@@ -320,15 +329,6 @@ export class SchemaRegistry {
     return this.#cached(this.#schemas, path, async () =>
       toRegisteredSchema(await this.#request<Partial<RegisteredSchema>>('GET', path)),
     )
-  }
-
-  #id(path: string, schema: NewSchema) {
-    const sent = bodyOf(schema)
-    return this.#cached(this.#ids, `${path} ${JSON.stringify(sent)}`, async () => {
-      const { id } = await this.#request<{ id?: unknown }>('POST', path, sent)
-      if (typeof id === 'number' && id === (id | 0)) return id
-      throw new RegistryFailed(`schema registry: POST ${path}: the response has no schema id`, 200, 0)
-    })
   }
 
   #cached<K, V>(cache: Map<K, Promise<V>>, key: K, request: () => Promise<V>): Promise<V> {

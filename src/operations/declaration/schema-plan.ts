@@ -1,7 +1,8 @@
 /** Compares the schemas of a declaration file with a registry, validates the missing ones, and registers them. */
 import { type NewSchema, RegistryFailed, type SchemaRegistry } from '../../../client/client.ts'
 import { messageOf } from '../../base/errors.ts'
-import { encryptionRuleOf, parseRuleSet } from '../../services/registry/contract.ts'
+import { encryptionRuleOf } from '../../formats/schema-rules.ts'
+import { parseRuleSet } from '../../services/registry/contract.ts'
 import { RegistryError } from '../../services/registry/errors.ts'
 import { registeredSource } from '../../services/registry/registered-source.ts'
 import { type Direction, schemaTasks } from '../../services/registry/schema-tasks.ts'

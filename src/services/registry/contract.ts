@@ -3,6 +3,7 @@
  * them; serializers execute the rules.
  * @source https://docs.confluent.io/platform/current/schema-registry/fundamentals/data-contracts.html
  */
+import { phases, type Rule, type RuleSet } from '../../formats/schema-rules.ts'
 import { RegistryError } from './errors.ts'
 import { sortedJson } from './json-text.ts'
 
@@ -12,21 +13,6 @@ export interface SchemaMetadata {
   readonly properties?: Readonly<Record<string, string>>
   /** The names of the properties that are sensitive. */
   readonly sensitive?: readonly string[]
-}
-
-/** A rule of a data contract. It may have further fields, which only serializers read. */
-export interface Rule {
-  readonly name: string
-  readonly kind: string
-  readonly mode: string
-  readonly type?: string
-  readonly disabled?: boolean
-}
-
-const phases = ['migrationRules', 'domainRules', 'encodingRules'] as const
-
-export type RuleSet = { readonly [Phase in (typeof phases)[number]]?: readonly Rule[] } & {
-  readonly enableAt?: string
 }
 
 /** In a request, an absent part is inherited from the latest version and an empty one is not. */
@@ -55,13 +41,6 @@ export function parseRuleSet(json: object | null | undefined): RuleSet | undefin
   ])
   return withoutEmpty({ ...given, ...Object.fromEntries(filled) })
 }
-
-export const rulesOf = (ruleSet: RuleSet | undefined): Rule[] =>
-  phases.flatMap((phase) => ruleSet?.[phase] ?? [])
-
-/** Returns the name of a rule by which serializers encrypt a value or some of its fields. */
-export const encryptionRuleOf = (ruleSet: RuleSet | undefined): string | undefined =>
-  rulesOf(ruleSet).find(({ type = '', disabled }) => /^ENCRYPT/i.test(type) && disabled !== true)?.name
 
 export const isEmptyContract = ({ metadata, ruleSet }: Contract): boolean =>
   isEmpty(metadata) && isEmpty(ruleSet)

@@ -1,8 +1,9 @@
 /** The configs and modes of subjects and contexts, as they are stored. */
 
 import { parseChoice } from '../../base/choices.ts'
+import type { RuleSet } from '../../formats/schema-rules.ts'
 import { compatibilityLevels } from '../../protocol/schemas-topic.ts'
-import type { RuleSet, SchemaMetadata } from './contract.ts'
+import type { SchemaMetadata } from './contract.ts'
 import { RegistryError } from './errors.ts'
 import { MalformedRecord, type RecordValue } from './records.ts'
 import { storedContractOf } from './stored-schema.ts'

@@ -2,7 +2,8 @@
 
 import { type RegisteredSchema, RegistryFailed, type SchemaRegistry } from '../../../client/client.ts'
 import { BoundedMap } from '../../base/maps.ts'
-import { encryptionRuleOf, parseRuleSet } from '../../services/registry/contract.ts'
+import { encryptionRuleOf } from '../../formats/schema-rules.ts'
+import { parseRuleSet } from '../../services/registry/contract.ts'
 import { RegistryError } from '../../services/registry/errors.ts'
 import { registeredSource } from '../../services/registry/registered-source.ts'
 import { loadCodec, type ValueCodec } from '../../services/registry/value-codec.ts'

@@ -9,7 +9,7 @@ async function write(schema: string, value: unknown, response = new Response('{"
   const registry = new SchemaRegistry({
     url: 'http://127.0.0.1',
     attemptsMax: 1,
-    fetch: async () => response,
+    fetch: async (_, init) => (init?.method === 'POST' ? response : new Response(null, { status: 404 })),
   })
   return (await avro(registry, schema).serialize(value, context))?.toString('hex', 5)
 }

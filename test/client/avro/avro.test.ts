@@ -55,7 +55,11 @@ t.test('the wire format, schema ids and caches', async (t) => {
     [...values.keys()],
     'in order, though the first had to wait for its id',
   )
-  t.same(server.seen, [`POST /subjects/${topic}-value/versions`], 'asked once')
+  t.same(
+    server.seen,
+    [`GET /subjects/${topic}-value/versions/latest`, `POST /subjects/${topic}-value/versions`],
+    'asked once',
+  )
   t.equal(server.authorization, `Basic ${Buffer.from('u:p').toString('base64')}`)
 
   const [raw] = await all(client.consumer({ topics: [topic], ...read }))
@@ -66,7 +70,7 @@ t.test('the wire format, schema ids and caches', async (t) => {
     back.map(({ value }) => ({ ...value })),
     values,
   )
-  t.same(server.seen.slice(1), ['GET /schemas/ids/1'])
+  t.same(server.seen.slice(2), ['GET /schemas/ids/1'])
 
   const wrong = await failure(
     producer.send(topic, { id: '1', total: 'much' as unknown as number, note: null }, { key: '' }),

@@ -1,5 +1,5 @@
 import t from 'tap'
-import type { RuleSet } from '../../../src/services/registry/contract.ts'
+import type { RuleSet } from '../../../src/formats/schema-rules.ts'
 import { deleteSubject, deleteVersion } from '../../../src/services/registry/deletion.ts'
 import { schemaRecord } from '../../../src/services/registry/records.ts'
 import { changeMode } from '../../../src/services/registry/settings.ts'

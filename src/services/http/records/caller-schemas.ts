@@ -1,7 +1,7 @@
 /** The registered schemas with which one caller may decode and serialize the records of one topic. */
 import { messageOf } from '../../../base/errors.ts'
+import { encryptionRuleOf } from '../../../formats/schema-rules.ts'
 import type { SchemaName, TopicSubjects } from '../../notation/read-format.ts'
-import { encryptionRuleOf } from '../../registry/contract.ts'
 import { RegistryError } from '../../registry/errors.ts'
 import { sourceOf } from '../../registry/references.ts'
 import type { RegistryState } from '../../registry/state.ts'

@@ -1,8 +1,8 @@
 /** /schemas: by id, by GUID, and in bulk. */
 import { Readable } from 'node:stream'
 import type { FastifyInstance } from 'fastify'
+import { rulesOf } from '../../../formats/schema-rules.ts'
 import { nextTurn } from '../../../io/waiting.ts'
-import { rulesOf } from '../../registry/contract.ts'
 import { schemaNotFound } from '../../registry/errors.ts'
 import { aliasesByTarget, listSubjects } from '../../registry/queries.ts'
 import type { RegistryState } from '../../registry/state.ts'

@@ -24,7 +24,7 @@ function eventsWith(otherMeta: object) {
   }))
   const registry = new SchemaRegistry({
     url: 'http://127.0.0.1',
-    fetch: async () => Response.json({ id: 1 }),
+    fetch: async () => Response.json({ id: 1, schema: '"int"' }),
   })
   return {
     parsed: schemas.map((schema) => parseAvro(JSON.stringify(schema))),
