@@ -41,7 +41,7 @@ export const remoteTable = {
   ),
   'lograft.remote.delete.delay.ms': long(
     86_400_000,
-    'How long objects stay in the store after their records or their topic were deleted, or its tiering was turned off, in ms. A backup that refers to the store is valid for this long. The default, unlike a value that you set, yields to a full store.',
+    'How long objects stay in the store after their records or their topic were deleted, or its tiering was turned off, in ms. A backup that refers to the store is valid for this long.',
     { min: 0, scope: 'dynamic' },
   ),
   'remote.log.manager.task.interval.ms': long(

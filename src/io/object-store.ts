@@ -49,16 +49,13 @@ export type StoreFailure = 'unavailable' | 'refused' | 'missing' | 'damaged'
 /** A fault of the remote tier. It never takes a partition offline, and never starts a repair of the local log. */
 export class StoreFaulted extends Faulted {
   override name = 'StoreFaulted'
-  /** Whether the store has said that it has no space, or that its quota is reached. */
-  readonly isFull: boolean
 
   constructor(
     readonly failure: StoreFailure,
     operation: string,
-    options?: { cause?: unknown; isFull?: boolean },
+    options?: { cause?: unknown },
   ) {
     super('net', operation, options)
-    this.isFull = options?.isFull ?? false
   }
 
   /** Leaves out the prefix `net:`, which would mislead about a directory or a missing object. */

@@ -148,7 +148,7 @@ export class RemoteTier {
       budget,
       snapshots: cluster.snapshots,
       totals: this.#totals,
-      deleteDelayMs: () => this.#deleteDelayMs,
+      deleteDelayMs: () => settings.get('lograft.remote.delete.delay.ms'),
       recordsWaits: () => cluster.recordsWaits(),
       hasTopic: (topicId) => cluster.hasTopic(topicId),
       catchUp: () => cluster.catchUp(),
@@ -179,13 +179,6 @@ export class RemoteTier {
         pauseMs = Math.min(2 * pauseMs, intervalMs)
       })
     }
-  }
-
-  /** The default yields to a full store, which would stop the uploads. An operator's value is a promise to backups. */
-  get #deleteDelayMs(): number {
-    const { settings } = this.#options
-    const name = 'lograft.remote.delete.delay.ms'
-    return this.#uploads?.isStoreFull && settings.describe(name).source === 'default' ? 0 : settings.get(name)
   }
 
   /** See `readsObjectsUnder`. Rejects with Faulted. */

@@ -147,8 +147,7 @@ export class DirectoryStore implements StoreCalls {
       if (!(error instanceof Faulted) || error instanceof StoreFaulted) throw error
       const code = codeOf(error)
       const failure = code === 'ENOENT' ? ifAbsent : refusalCodes.includes(code) ? 'refused' : 'unavailable'
-      const isFull = code === 'ENOSPC' || code === 'EDQUOT'
-      throw new StoreFaulted(failure, operation, { cause: error.cause ?? error, isFull })
+      throw new StoreFaulted(failure, operation, { cause: error.cause ?? error })
     }
   }
 }

@@ -30,9 +30,9 @@ serveThread<StoreTask, StoreOutcome>((task, respond) => {
     (result) => respond({ result }, result instanceof Uint8Array ? [result.buffer] : []),
     (error: unknown) => {
       if (!(error instanceof StoreFaulted)) throw error
-      const { failure, operation, isFull, cause } = error
+      const { failure, operation, cause } = error
       const system = isError(cause) ? { message: cause.message, code: codeOf(error) } : null
-      respond({ fault: { failure, operation, isFull, system } })
+      respond({ fault: { failure, operation, system } })
     },
   )
 })

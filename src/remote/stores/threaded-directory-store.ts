@@ -27,7 +27,6 @@ export type StoreResult = Uint8Array<ArrayBuffer> | ObjectPage | null
 interface StoreFault {
   readonly failure: StoreFailure
   readonly operation: string
-  readonly isFull: boolean
   readonly system: { readonly message: string; readonly code: string } | null
 }
 
@@ -105,9 +104,9 @@ export class ThreadedDirectoryStore implements StoreCalls {
     // A caller that has given up may have reused the memory of its object.
     if (outcome === null) this.#checkAwaited(call, own.sinceMs)
     if (outcome === null || 'result' in outcome) return outcome
-    const { failure, operation, isFull, system } = outcome.fault
+    const { failure, operation, system } = outcome.fault
     const cause = system && Object.assign(new Error(system.message), { code: system.code })
-    throw new StoreFaulted(failure, operation, { isFull, ...(cause && { cause }) })
+    throw new StoreFaulted(failure, operation, cause ? { cause } : {})
   }
 
   /** @throws StoreFaulted if `StoreSession` has abandoned a call that began at `sinceMs` */

@@ -46,7 +46,6 @@ export class Uploads {
   readonly #claims: Queue = { tasks: new Set(), run: (task) => this.#claim(task), running: 0 }
   /** Since when the turns of each task have failed. */
   readonly #failing = new Map<Task, number>()
-  #fullMs = -Infinity
   readonly #events: EventLimiter<BrokerEvent>
   readonly #retryMs: (failures: number) => number
 
@@ -62,12 +61,6 @@ export class Uploads {
   /** The partitions whose last turn has failed. */
   get failingPartitions(): number {
     return this.#failing.size
-  }
-
-  /** Whether the store has lately refused an upload for lack of space. In that time every partition gets a turn. */
-  get isStoreFull(): boolean {
-    const { world, noticeMs } = this.#context
-    return world.clock.monotonic() < this.#fullMs + noticeMs
   }
 
   /** For how long the partition's turns have failed; null if the last one has succeeded. */
@@ -217,7 +210,6 @@ export class Uploads {
     const { name } = task.uploader.partition
     const isOutage = fault instanceof StoreFaulted && fault.failure === 'unavailable'
     this.failures++
-    if (fault instanceof StoreFaulted && fault.isFull) this.#fullMs = this.#context.world.clock.monotonic()
     if (!this.#failing.has(task)) this.#failing.set(task, this.#context.world.clock.monotonic())
     this.#events.reportLimited(fault instanceof StoreFaulted ? fault.failure : '', {
       level: isOutage ? 'warn' : 'error',

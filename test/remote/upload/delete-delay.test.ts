@@ -2,8 +2,8 @@
 /** A manifest that a backup has saved stays readable for `lograft.remote.delete.delay.ms`. */
 import t from 'tap'
 import type { Admin } from '../../../client/client.ts'
-import { StoreFaulted } from '../../../src/io/object-store.ts'
 import { uploadedEnd } from '../../../src/log/state/manifest.ts'
+import { faultOf } from '../../../src/remote/stores/s3/failures.ts'
 import { perSegment, TieredCluster } from './fixture.ts'
 
 const delay = 'lograft.remote.delete.delay.ms'
@@ -202,40 +202,29 @@ t.test('by default, a copy that runs beside a stopped original deletes none of i
   }),
 )
 
-for (const [isSet, isFull] of [
-  [false, true],
-  [true, true],
-  [false, false],
-] as const) {
-  const yields = isFull && !isSet
-  t.test(
-    `${isSet ? 'a delay that is set' : 'the default delay'} ${yields ? 'yields' : 'does not yield'} to a store that ${isFull ? 'is full' : 'refuses uploads'}`,
-    (t) =>
-      TieredCluster.run(
-        { brokers: 1, hasDefaultDelay: true, settings: isSet ? { [delay]: 86_400_000 } : {} },
-        async (tier, cluster) => {
-          await tier.produce(12 * perSegment + 1)
-          await tier.settle()
-          const { keys } = tier
-          await tier.deleteRecords(9 * perSegment)
-          await cluster.pass(5000)
-          const store = tier.storeOf(1)
-          const usedBytes = () => Buffer.concat([...store.objects.values()]).length
-          const [quota, put] = [usedBytes(), store.put.bind(store)]
-          store.put = async (key, content) => {
-            if (usedBytes() + Buffer.concat(content).length > quota)
-              throw new StoreFaulted('unavailable', 'no', { isFull })
-            await put(key, content)
-          }
-          await tier.produce(2 * perSegment)
-          await cluster.pass(15_000)
-          t.equal(
-            keys.every((key) => store.objects.has(key)),
-            !yields,
-          )
-          t.equal(uploadedEnd(tier.manifest), (yields ? 14 : 12) * perSegment)
-          t.strictSame(await tier.recordsOn(), tier.sent.slice(9 * perSegment))
-        },
-      ),
-  )
-}
+t.test('a full store does not shorten the delay, and uploads resume when the operator does', (t) =>
+  TieredCluster.run({ brokers: 1, hasDefaultDelay: true }, async (tier, cluster) => {
+    await tier.produce(12 * perSegment + 1)
+    await tier.settle()
+    const { keys } = tier
+    await tier.deleteRecords(9 * perSegment)
+    await cluster.pass(5000)
+    const store = tier.storeOf(1)
+    const usedBytes = () => Buffer.concat([...store.objects.values()]).length
+    const [quota, put] = [usedBytes(), store.put.bind(store)]
+    store.put = async (key, content) => {
+      if (usedBytes() + Buffer.concat(content).length <= quota) return await put(key, content)
+      throw faultOf('put', { status: 507, text: '', credentialSource: 'the test' })
+    }
+    await tier.produce(2 * perSegment)
+    await cluster.pass(15_000)
+    t.ok(keys.every((key) => store.objects.has(key)))
+    t.equal(uploadedEnd(tier.manifest), 12 * perSegment)
+    await cluster.withClient((client) =>
+      client.admin().alterConfigs({ type: 'broker', name: '1' }, { [delay]: '0' }),
+    )
+    await tier.settle()
+    t.equal(uploadedEnd(tier.manifest), 14 * perSegment)
+    t.strictSame(await tier.recordsOn(), tier.sent.slice(9 * perSegment))
+  }),
+)

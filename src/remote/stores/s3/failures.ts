@@ -13,7 +13,6 @@ export interface ErrorResponse {
 interface Diagnosis {
   readonly failure: StoreFailure
   readonly advice?: string
-  readonly isFull?: true
 }
 
 /** Each pattern is tried on 'CODE: MESSAGE'. None of these errors is cured by different credentials. */
@@ -29,8 +28,8 @@ const knownErrors: readonly (readonly [RegExp, Diagnosis])[] = [
     /^\w*(QuotaExceeded|StorageFull)|quota is reached/,
     {
       failure: 'unavailable',
-      advice: 'The store is full: raise its quota, or lower the retention of tiered topics',
-      isFull: true,
+      advice:
+        'The store is full: raise its quota, or lower lograft.remote.delete.delay.ms and the retention of tiered topics',
     },
   ],
   [
@@ -66,9 +65,7 @@ export function faultOf(operation: string, { status, text, credentialSource }: E
   const isDenied = known === undefined && (status === 401 || status === 403)
   const user = isDenied ? `, with the credentials of ${credentialSource}` : ''
   const advice = known?.advice === undefined ? '' : `. ${known.advice}`
-  return new StoreFaulted(failure, `${operation}: ${cause}${user}${advice}`, {
-    isFull: known?.isFull ?? status === 507,
-  })
+  return new StoreFaulted(failure, `${operation}: ${cause}${user}${advice}`)
 }
 
 /** Explains why a request has got no response. */

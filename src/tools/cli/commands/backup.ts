@@ -208,7 +208,7 @@ async function printValidity({ remote, createdMs }: BackupSummary): Promise<void
   await print(
     remote.validForMs === 0
       ? '  It is valid only until the first of them expires. Set lograft.remote.delete.delay.ms to keep expired objects for longer.'
-      : `  It is valid at least until ${until}, unless you lower lograft.remote.delete.delay.ms. Unless that is set, a full store also ends it.`,
+      : `  It is valid at least until ${until}, unless you lower lograft.remote.delete.delay.ms.`,
   )
 }
 
