@@ -41,7 +41,7 @@ const records = (partitions: number): Row => ({
 
 const commits: Row = {
   name: 'commits',
-  title: 'synchronous offset commits, 8 consumers',
+  title: 'synchronous offset commits, 8 consumers, three brokers',
   rounds: 3,
   warmUpTurns: { max: 50, withoutJvm: 7 },
   ...comparedWithSyncing('commit'),
