@@ -2,7 +2,6 @@
 
 import { messageOf } from '../../src/base/errors.ts'
 import { BoundedMap } from '../../src/base/maps.ts'
-import { encryptionRuleOf, type RuleSet } from '../../src/formats/schema-rules.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { InvalidArgument, KafkaError, RegistryFailed, SerdeFailed } from '../base/errors.ts'
 import { isPromise } from '../base/is-promise.ts'
@@ -65,8 +64,6 @@ export class RegistrySerde<T> implements Serde<T> {
    * record is slow.
    */
   readonly #ids = { key: new Map<string, number>(), value: new Map<string, number>() }
-  /** The look-ups of ids that are in progress, by subject, so that concurrent first records share one. */
-  readonly #pendingIds = new Map<string, Promise<number>>()
   /** By the id or GUID of the writer's schema, and its subject where that names a context. */
   readonly #readers: BoundedMap<number | string, Read>
   /** null for a serde that only reads. */
@@ -107,11 +104,7 @@ export class RegistrySerde<T> implements Serde<T> {
   ): Promise<Buffer> {
     const { topic, part } = context
     const bytes = await encode(writer, value, context)
-    const id = await this.#pendingIds.getOrInsertComputed(named ?? `${topic}-${part}`, (subject) =>
-      this.#schemaId(subject, writer.schema)
-        .catch(failAsGateway)
-        .finally(() => this.#pendingIds.delete(subject)),
-    )
+    const id = await this.#schemaId(named ?? `${topic}-${part}`, writer.schema).catch(failAsGateway)
     this.#ids[part].set(named ?? topic, id)
     return writeHeader(bytes, id)
   }
@@ -165,16 +158,7 @@ export class RegistrySerde<T> implements Serde<T> {
     const { register = true } = this.#options
     const references = this.#ownReferences
     const { schemaType } = this.#format
-    // A rule is usually added as a new version of the same schema, and the registry then still finds the older one.
-    const latest = await this.#registry.version(subject, 'latest').catch(nullIfNotFound)
-    checkUnencrypted(subject, latest?.ruleSet)
-    const { id, ruleSet } = await this.#registry.identify(
-      subject,
-      { schema, references, schemaType },
-      register,
-    )
-    checkUnencrypted(subject, ruleSet)
-    return id
+    return await this.#registry.idForClearText(subject, { schema, references, schemaType }, register)
   }
 
   async #writerOf(id: number | string, subject: string | undefined) {
@@ -224,20 +208,6 @@ export class RegistrySerde<T> implements Serde<T> {
     }
     return found
   }
-}
-
-function nullIfNotFound(error: unknown): null {
-  if (error instanceof RegistryFailed && error.status === 404) return null
-  throw error
-}
-
-/** @throws SerdeFailed */
-function checkUnencrypted(subject: string, ruleSet: RuleSet | undefined): void {
-  const rule = encryptionRuleOf(ruleSet)
-  if (rule === undefined) return
-  throw new SerdeFailed(
-    `subject ${subject} has the encryption rule '${rule}', and this serde would write clear text: use a serializer that encrypts, or disable the rule`,
-  )
 }
 
 /**

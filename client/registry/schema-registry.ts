@@ -8,9 +8,9 @@
 import { isError, messageOf } from '../../src/base/errors.ts'
 import { BoundedMap } from '../../src/base/maps.ts'
 import { timerDelay } from '../../src/base/timer-delay.ts'
-import type { RuleSet } from '../../src/formats/schema-rules.ts'
+import { encryptionRuleOf, type RuleSet } from '../../src/formats/schema-rules.ts'
 import { exponentialBackoff } from '../base/backoff.ts'
-import { InvalidArgument, RegistryFailed } from '../base/errors.ts'
+import { InvalidArgument, RegistryFailed, SerdeFailed } from '../base/errors.ts'
 import { type HttpFetch, httpsFetch } from '../base/https-fetch.ts'
 import { checkOptions } from '../base/options.ts'
 import { patientFetch } from '../base/patient-fetch.ts'
@@ -87,11 +87,6 @@ interface FoundVersion extends Pick<SchemaVersion, 'subject' | 'id' | 'version' 
   readonly ruleSet?: object | undefined
 }
 
-interface IdentifiedSchema {
-  readonly id: number
-  readonly ruleSet: RuleSet | undefined
-}
-
 interface ErrorBody {
   readonly error_code?: number
   readonly message?: string
@@ -107,7 +102,7 @@ export class SchemaRegistry {
   readonly #fetch: HttpFetch
   readonly #settings: Settings
   readonly #schemas: BoundedMap<string, Promise<RegisteredSchema>>
-  readonly #ids: BoundedMap<string, Promise<IdentifiedSchema>>
+  readonly #ids: BoundedMap<string, Promise<number>>
   /** The index of the address that has responded last. */
   #current = 0
 
@@ -162,7 +157,11 @@ export class SchemaRegistry {
     references: readonly SchemaReference[] = [],
     schemaType: SchemaType = 'AVRO',
   ): Promise<number> {
-    return this.identify(subject, { schema, references, schemaType }, true).then(({ id }) => id)
+    return this.#id(`${subjectPath(subject)}/versions`, {
+      schema,
+      references,
+      schemaType,
+    })
   }
 
   /**
@@ -175,7 +174,11 @@ export class SchemaRegistry {
     references: readonly SchemaReference[] = [],
     schemaType: SchemaType = 'AVRO',
   ): Promise<number> {
-    return this.identify(subject, { schema, references, schemaType }, false).then(({ id }) => id)
+    return this.#id(subjectPath(subject), {
+      schema,
+      references,
+      schemaType,
+    })
   }
 
   /**
@@ -292,14 +295,20 @@ export class SchemaRegistry {
     throw new RegistryFailed(`schema registry: GET ${path}: the response has no cluster id`, 200, 0)
   }
 
-  /** @internal As `register` or `lookup`, but also returns the rules that the registry has given the schema. */
-  identify(subject: string, schema: NewSchema, registers: boolean): Promise<IdentifiedSchema> {
+  /**
+   * @internal As `register` or `lookup`, for a serde, which executes no rules.
+   * @throws SerdeFailed if the subject has an encryption rule
+   */
+  idForClearText(subject: string, schema: NewSchema, registers: boolean): Promise<number> {
     const path = subjectPath(subject) + (registers ? '/versions' : '')
     const sent = bodyOf(schema)
-    return this.#cached(this.#ids, `${path} ${JSON.stringify(sent)}`, async () => {
-      const { id, ruleSet } = await this.#request<Partial<IdentifiedSchema>>('POST', path, sent)
-      if (typeof id === 'number' && id === (id | 0)) return { id, ruleSet }
-      throw new RegistryFailed(`schema registry: POST ${path}: the response has no schema id`, 200, 0)
+    return this.#cached(this.#ids, `clear text ${path} ${JSON.stringify(sent)}`, async () => {
+      // A rule is usually added as a new version of the same schema, and the registry then still finds the older one.
+      const latest = await this.version(subject, 'latest').catch(nullIfNotFound)
+      checkUnencrypted(subject, latest?.ruleSet)
+      const { id, ruleSet } = await this.#post(path, sent)
+      checkUnencrypted(subject, ruleSet)
+      return id
     })
   }
 
@@ -329,6 +338,21 @@ export class SchemaRegistry {
     return this.#cached(this.#schemas, path, async () =>
       toRegisteredSchema(await this.#request<Partial<RegisteredSchema>>('GET', path)),
     )
+  }
+
+  #id(path: string, schema: NewSchema) {
+    const sent = bodyOf(schema)
+    return this.#cached(
+      this.#ids,
+      `${path} ${JSON.stringify(sent)}`,
+      async () => (await this.#post(path, sent)).id,
+    )
+  }
+
+  async #post(path: string, schema: object): Promise<{ id: number; ruleSet: RuleSet | undefined }> {
+    const { id, ruleSet } = await this.#request<{ id?: unknown; ruleSet?: RuleSet }>('POST', path, schema)
+    if (typeof id === 'number' && id === (id | 0)) return { id, ruleSet }
+    throw new RegistryFailed(`schema registry: POST ${path}: the response has no schema id`, 200, 0)
   }
 
   #cached<K, V>(cache: Map<K, Promise<V>>, key: K, request: () => Promise<V>): Promise<V> {
@@ -403,6 +427,19 @@ export class SchemaRegistry {
 
 const subjectPath = (subject: string): string => `/subjects/${encodeURIComponent(subject)}`
 const flagQuery = (name: string, isSet = false): string => (isSet ? `?${name}=true` : '')
+
+function nullIfNotFound(error: unknown): null {
+  if (error instanceof RegistryFailed && error.status === 404) return null
+  throw error
+}
+
+function checkUnencrypted(subject: string, ruleSet: RuleSet | undefined): void {
+  const rule = encryptionRuleOf(ruleSet)
+  if (rule === undefined) return
+  throw new SerdeFailed(
+    `subject ${subject} has the encryption rule '${rule}', and this serde would write clear text: use a serializer that encrypts, or disable the rule`,
+  )
+}
 
 function configPath(subject: string | null): string {
   if (subject === null) return '/config'
