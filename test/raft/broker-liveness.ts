@@ -23,6 +23,8 @@ interface QuiescePromise {
 export class BrokerLiveness {
   readonly liveness: BrokerHeartbeats
   #promises: QuiescePromise[] = []
+  /** By peer and epoch, the send time of the newest heartbeat that has replaced or withdrawn the earlier promises. */
+  readonly #supersededMs = new Map<string, number>()
   #session = 0
   #isSessionEnding = false
   #member: Member | null = null
@@ -86,7 +88,9 @@ export class BrokerLiveness {
     const { epoch, session, sentMs } = message
     const role = message.type === 'heartbeatRequest' ? 'leader' : 'follower'
     this.quiescePromises++
-    this.#promises.push({ session, epoch, role, peer, sentMs })
+    const promise = { session, epoch, role, peer, sentMs } as const
+    // A follower may receive a promise and its withdrawal before it sends either reply. The leader ignores the first.
+    if (this.#isInForce(promise)) this.#promises.push(promise)
   }
 
   /** Forgets the promises that a later heartbeat has replaced or withdrawn. */
@@ -94,9 +98,13 @@ export class BrokerLiveness {
     const supersedes =
       message.type === 'heartbeatReply' || (message.type === 'heartbeatRequest' && message.session === 0)
     if (!supersedes) return
-    this.#promises = this.#promises.filter(
-      (one) => one.peer !== peer || one.epoch !== message.epoch || one.sentMs >= message.sentMs,
-    )
+    const key = `${peer} ${message.epoch}`
+    this.#supersededMs.set(key, Math.max(this.#supersededMs.get(key) ?? -Infinity, message.sentMs))
+    this.#promises = this.#promises.filter((one) => this.#isInForce(one))
+  }
+
+  #isInForce({ peer, epoch, sentMs }: QuiescePromise): boolean {
+    return sentMs >= (this.#supersededMs.get(`${peer} ${epoch}`) ?? -Infinity)
   }
 
   /** Checks all promises that were given in the current session. */
