@@ -68,10 +68,10 @@ export function runSessions(t: Test, release: Release, sessions: readonly Sessio
     return
   }
   const application = install()
-  // Most sessions wait for elections, rebalances or retention.
+  // Most sessions wait for elections, rebalances or retention. They share the cores, so their timeout is generous.
   t.jobs = 4
   for (const session of sessions)
-    t.test(`${release.commit}: ${session.title}`, { timeout: 200_000 }, (t) =>
+    t.test(`${release.commit}: ${session.title}`, { timeout: 600_000 }, (t) =>
       runSession(t, application, session),
     )
 }
