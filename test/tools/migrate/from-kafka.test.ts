@@ -180,7 +180,7 @@ t.test(
       'log.cleaner.dedupe.buffer.size': 2_000_000,
     }
     const kafka = await startKafka({ count: kafkaNodes, settings }, t)
-    const target = await startProcessCluster({ count: 3 }, t)
+    const target = await startProcessCluster({ count: 3, readyWithinMs: patienceMs }, t)
     const [from, to] = [clientOf(t, kafka.bootstrap), clientOf(t, target.bootstrap)]
     await from.admin().createTopics([...topics, { name: codecsTopic }])
     await from.producer().sendAll(['a', 'b'].map((value) => ({ topic: 'emptied', value })))
