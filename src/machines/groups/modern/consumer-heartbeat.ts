@@ -7,8 +7,8 @@ import type { Context } from './context.ts'
 import { Edit } from './edit.ts'
 import { checkCapacity, type ModernGroup, modernMemberOf, staticMemberOf } from './group.ts'
 import { defer, fencedEpoch, replyToLeave, replyWithProgress, updatedProfile } from './heartbeat.ts'
-import { joinEpoch, type ModernMember, staticLeaveEpoch } from './member.ts'
-import { holdsAll, noPartitions } from './partitions.ts'
+import { joinEpoch, type MemberProgress, type ModernMember, staticLeaveEpoch } from './member.ts'
+import { holdingsOf, holdsAll, isSameHoldings, noPartitions, type PartitionList } from './partitions.ts'
 import { reconcile } from './reconcile.ts'
 import { removeMembers } from './removal.ts'
 import { upgrade } from './upgrade.ts'
@@ -35,13 +35,38 @@ export function consumerHeartbeat(context: Context, command: ConsumerHeartbeatCo
   )
   if (edit.isBumped && command.canDefer) return defer(edit, member)
 
-  const progress = reconcile(edit.group, member, { epoch: memberEpoch, owned: isJoin ? [] : owned })
-  if (progress === member.progress) edit.renew(member, progress.revoking.size > 0 ? 'keep' : 'stop')
-  else edit.renew(member, progress.revoking.size > 0 ? 'restart' : 'stop')
+  // A client that has missed a response gets it again. It would never confirm the revocation of a partition that it lacks.
+  const isRepeated = !isJoin && memberEpoch !== member.progress.epoch && owned === null
+  const report = { epoch: memberEpoch, owned: isJoin ? [] : owned }
+  const progress = isRepeated ? member.progress : reconcile(edit.group, member, report)
+  const hasAcknowledged = isAcknowledged(edit, member, progress, owned)
+  const revocationTimer = progress === member.progress ? 'keep' : 'restart'
+  edit.renew(member, progress.revoking.size > 0 ? revocationTimer : 'stop', hasAcknowledged)
   const isFull =
     isJoin ||
     (command.rebalanceTimeoutMs !== null && (command.topics ?? command.regex) !== null && owned !== null)
-  return replyWithProgress(edit, member, progress, { memberEpoch, isFull })
+  return replyWithProgress(edit, member, progress, {
+    memberEpoch,
+    needsAssignment: isFull || !hasAcknowledged,
+  })
+}
+
+/**
+ * Whether the client is known to have the assignment of `progress`. Partitions are revoked and gained within an epoch, and
+ * librdkafka sends no full request after a timeout, so nothing else shows that it has missed a response.
+ */
+function isAcknowledged(
+  edit: Edit,
+  member: ModernMember,
+  { assigned, revoking }: MemberProgress,
+  owned: PartitionList | null,
+): boolean {
+  if (revoking.size > 0) return false
+  if (owned !== null) return isSameHoldings(holdingsOf(owned, member.progress.epoch), assigned)
+  return (
+    assigned.size === 0 ||
+    (edit.hasAcknowledged(member) && isSameHoldings(assigned, member.progress.assigned))
+  )
 }
 
 /** Returns the member that rejoins, or the static member that is being replaced; undefined for a new member. */

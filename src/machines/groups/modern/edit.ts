@@ -121,8 +121,17 @@ export class Edit {
     this.volatile.push({ type: 'deadlinesCleared', groupId: this.group.id, memberId })
   }
 
+  hasAcknowledged({ id }: ModernMember): boolean {
+    return this.context.state.timers.of(this.group.id, id)?.hasAcknowledged === true
+  }
+
   /** Renews the member's session. `rebalanceTimer` says what becomes of its rebalance timeout. */
-  renew({ id: memberId, profile }: ModernMember, rebalanceTimer: RebalanceTimer): void {
+  renew(
+    member: ModernMember,
+    rebalanceTimer: RebalanceTimer,
+    hasAcknowledged = this.hasAcknowledged(member),
+  ): void {
+    const { id: memberId, profile } = member
     const { state, now } = this.context
     const groupId = this.group.id
     const never = Number.POSITIVE_INFINITY
@@ -135,7 +144,10 @@ export class Edit {
       stop: never,
     }[rebalanceTimer]
     const sessionMs = now.monotonicMs + (profile.classic ?? this.timing).sessionTimeoutMs
-    this.volatile.push({ type: 'deadlinesSet', deadlines: { groupId, memberId, sessionMs, rebalanceMs } })
+    this.volatile.push({
+      type: 'deadlinesSet',
+      deadlines: { groupId, memberId, sessionMs, rebalanceMs, hasAcknowledged },
+    })
   }
 }
 

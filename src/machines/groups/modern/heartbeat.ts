@@ -46,18 +46,18 @@ export function fencedEpoch({ id, progress }: ModernMember, epoch: number): Refu
   )
 }
 
-/** Stores the member's next progress, and tells the client. @param isFull the client has sent all fields */
+/** Stores the member's next progress, and tells the client. @param needsAssignment even if it has not changed */
 export function replyWithProgress(
   edit: Edit,
   member: ModernMember,
   progress: MemberProgress,
-  { memberEpoch, isFull }: { readonly memberEpoch: number; readonly isFull: boolean },
+  { memberEpoch, needsAssignment }: { readonly memberEpoch: number; readonly needsAssignment: boolean },
 ): GroupDecision {
   edit.setProgress(member, progress)
   const { heartbeatIntervalMs } = edit.timing
   const isWaiting = progress.isWaiting || edit.isBumped || isTargetStale(edit.group)
   const isKnown =
-    !isFull &&
+    !needsAssignment &&
     memberEpoch === member.progress.epoch &&
     isSameHoldings(progress.assigned, member.progress.assigned)
   return edit.reply({

@@ -42,7 +42,7 @@ export function shareHeartbeat(context: Context, command: ShareHeartbeatCommand)
           assigned: holdingsOf(listAssignment(member.target), epoch),
         }
   edit.renew(member, 'stop')
-  return replyWithProgress(edit, member, progress, { memberEpoch, isFull: command.topics !== null })
+  return replyWithProgress(edit, member, progress, { memberEpoch, needsAssignment: command.topics !== null })
 }
 
 /** Creates the group if its id is unused. @throws Refused GROUP_ID_NOT_FOUND, POLICY_VIOLATION, INVALID_REQUEST */

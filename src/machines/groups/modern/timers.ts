@@ -8,6 +8,8 @@ export interface MemberDeadlines {
   readonly sessionMs: number
   /** By when the member must have revoked its partitions, joined or synced; Infinity when nothing is expected. */
   readonly rebalanceMs: number
+  /** Whether the member has reported to this coordinator that it owns exactly its assignment. */
+  readonly hasAcknowledged: boolean
 }
 
 export type TimerChange =

@@ -10,6 +10,9 @@ const recorded = JSON.parse(readFileSync(file, 'utf8')) as Record<string, string
 const deviations = [
   // The client may have missed an assignment together with its new epoch.
   { scenario: 'reconciliation', line: 19, kafka: 'epoch 3 unchanged', lograft: 'epoch 3 [0,1]' },
+  // An assignment is repeated until the member reports it.
+  { scenario: 'reconciliation', line: 16, kafka: 'epoch 2 unchanged', lograft: 'epoch 2 [0,1]' },
+  { scenario: 'staticMembers', line: 12, kafka: 'epoch 2 unchanged', lograft: 'epoch 2 [0,1,2,3]' },
   // A member that was removed from a full group must give up its partitions, and Kafka's error does not say so.
   { scenario: 'shareGroup', line: 14, kafka: 'GROUP_MAX_SIZE_REACHED', lograft: 'UNKNOWN_MEMBER_ID' },
 ]

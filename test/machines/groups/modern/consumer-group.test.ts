@@ -60,6 +60,30 @@ t.test('a member that missed its new epoch may repeat a heartbeat that omits its
   t.equal(stage.heartbeat('x', 1).refused, 'FENCED_MEMBER_EPOCH')
 })
 
+t.test('an assignment is repeated until the member acknowledges it', async (t) => {
+  const stage = revoking()
+  const assignmentAfter = (...args: Parameters<Stage['heartbeat']>) =>
+    stage.named(stage.heartbeat(...args).value)
+  t.strictSame(assignmentAfter('x', 2), ['a-0'], 'a revocation')
+  stage.heartbeat('x', 2, stage.owning(0))
+  t.strictSame([assignmentAfter('y', 3), assignmentAfter('y', 3)], [['a-1'], ['a-1']], 'a released partition')
+  stage.harness.failOver()
+  t.strictSame(assignmentAfter('y', 3), ['a-1'], 'by a new coordinator too')
+  t.strictSame([assignmentAfter('y', 3, stage.owning(1)), assignmentAfter('y', 3)], [null, null])
+})
+
+t.test('a partition is not revoked from a member that has missed its assignment', async (t) => {
+  const stage = new Stage({ a: 1 })
+  stage.heartbeat('x', 0)
+  stage.heartbeat('x', 2, stage.owning(0))
+  stage.setTopic('a', 2)
+  stage.heartbeat('x', 2)
+  stage.heartbeat('y', 0)
+  const repeated = stage.heartbeat('x', 2).value
+  t.strictSame([repeated.memberEpoch, stage.named(repeated)], [3, ['a-0', 'a-1']])
+  t.strictSame(stage.named(stage.heartbeat('x', 3, stage.owning(0, 1)).value), ['a-0'])
+})
+
 t.test('only a member that waits for partitions is asked to return early', async (t) => {
   const stage = revoking()
   t.equal(stage.heartbeat('y', 3).value.heartbeatIntervalMs, 500)
