@@ -8,7 +8,14 @@ import { Edit } from './edit.ts'
 import { checkCapacity, type ModernGroup, modernMemberOf, staticMemberOf } from './group.ts'
 import { defer, fencedEpoch, replyToLeave, replyWithProgress, updatedProfile } from './heartbeat.ts'
 import { joinEpoch, type MemberProgress, type ModernMember, staticLeaveEpoch } from './member.ts'
-import { holdingsOf, holdsAll, isSameHoldings, noPartitions, type PartitionList } from './partitions.ts'
+import {
+  type Holdings,
+  holdingsOf,
+  holdsAll,
+  isSameHoldings,
+  noPartitions,
+  type PartitionList,
+} from './partitions.ts'
 import { reconcile } from './reconcile.ts'
 import { removeMembers } from './removal.ts'
 import { upgrade } from './upgrade.ts'
@@ -35,38 +42,30 @@ export function consumerHeartbeat(context: Context, command: ConsumerHeartbeatCo
   )
   if (edit.isBumped && command.canDefer) return defer(edit, member)
 
-  // A client that has missed a response gets it again. It would never confirm the revocation of a partition that it lacks.
-  const isRepeated = !isJoin && memberEpoch !== member.progress.epoch && owned === null
-  const report = { epoch: memberEpoch, owned: isJoin ? [] : owned }
-  const progress = isRepeated ? member.progress : reconcile(edit.group, member, report)
-  const hasAcknowledged = isAcknowledged(edit, member, progress, owned)
-  const revocationTimer = progress === member.progress ? 'keep' : 'restart'
-  edit.renew(member, progress.revoking.size > 0 ? revocationTimer : 'stop', hasAcknowledged)
+  const next = reconcile(edit.group, member, { epoch: memberEpoch, owned: isJoin ? [] : owned })
+  const acknowledged = owned === null ? edit.acknowledgedBy(member) : matchOf(owned, [next, member.progress])
+  const isAcknowledged = ({ assigned }: MemberProgress) =>
+    isSameHoldings(assigned, acknowledged ?? noPartitions)
+  // A client that has missed its new partitions would see no change in their revocation, and would never confirm it.
+  const isPostponed =
+    acknowledged !== null && next !== member.progress && next.revoking.size > 0 && isAcknowledged(next)
+  const progress = isPostponed ? member.progress : next
+  if (next.revoking.size === 0) edit.renew(member, 'stop', acknowledged)
+  else edit.renew(member, progress === member.progress ? 'start' : 'restart', acknowledged)
+
   const isFull =
     isJoin ||
     (command.rebalanceTimeoutMs !== null && (command.topics ?? command.regex) !== null && owned !== null)
-  return replyWithProgress(edit, member, progress, {
-    memberEpoch,
-    needsAssignment: isFull || !hasAcknowledged,
-  })
+  // Partitions move within an epoch, and librdkafka sends no full request after a timeout, so only a report shows that
+  // a response has arrived.
+  const needsAssignment = isFull || progress.revoking.size > 0 || !isAcknowledged(progress)
+  return replyWithProgress(edit, member, progress, { memberEpoch, needsAssignment })
 }
 
-/**
- * Whether the client is known to have the assignment of `progress`. Partitions are revoked and gained within an epoch, and
- * librdkafka sends no full request after a timeout, so nothing else shows that it has missed a response.
- */
-function isAcknowledged(
-  edit: Edit,
-  member: ModernMember,
-  { assigned, revoking }: MemberProgress,
-  owned: PartitionList | null,
-): boolean {
-  if (revoking.size > 0) return false
-  if (owned !== null) return isSameHoldings(holdingsOf(owned, member.progress.epoch), assigned)
-  return (
-    assigned.size === 0 ||
-    (edit.hasAcknowledged(member) && isSameHoldings(assigned, member.progress.assigned))
-  )
+/** Returns the first of these assignments that consists of exactly the reported partitions. */
+function matchOf(owned: PartitionList, candidates: readonly MemberProgress[]): Holdings | null {
+  const reported = holdingsOf(owned, joinEpoch)
+  return candidates.find(({ assigned }) => isSameHoldings(assigned, reported))?.assigned ?? null
 }
 
 /** Returns the member that rejoins, or the static member that is being replaced; undefined for a new member. */

@@ -18,7 +18,7 @@ import {
   noProgress,
   type Profile,
 } from './member.ts'
-import { holdingsOf, listHoldings, noPartitions } from './partitions.ts'
+import { type Holdings, holdingsOf, listHoldings, noPartitions } from './partitions.ts'
 
 export class Edit {
   readonly changes: GroupChange[] = []
@@ -121,15 +121,15 @@ export class Edit {
     this.volatile.push({ type: 'deadlinesCleared', groupId: this.group.id, memberId })
   }
 
-  hasAcknowledged({ id }: ModernMember): boolean {
-    return this.context.state.timers.of(this.group.id, id)?.hasAcknowledged === true
+  acknowledgedBy({ id }: ModernMember): Holdings | null {
+    return this.context.state.timers.of(this.group.id, id)?.acknowledged ?? null
   }
 
   /** Renews the member's session. `rebalanceTimer` says what becomes of its rebalance timeout. */
   renew(
     member: ModernMember,
     rebalanceTimer: RebalanceTimer,
-    hasAcknowledged = this.hasAcknowledged(member),
+    acknowledged = this.acknowledgedBy(member),
   ): void {
     const { id: memberId, profile } = member
     const { state, now } = this.context
@@ -146,7 +146,7 @@ export class Edit {
     const sessionMs = now.monotonicMs + (profile.classic ?? this.timing).sessionTimeoutMs
     this.volatile.push({
       type: 'deadlinesSet',
-      deadlines: { groupId, memberId, sessionMs, rebalanceMs, hasAcknowledged },
+      deadlines: { groupId, memberId, sessionMs, rebalanceMs, acknowledged },
     })
   }
 }

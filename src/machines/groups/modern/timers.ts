@@ -1,5 +1,6 @@
 /** When the members of consumer groups and share groups are removed. This is volatile state. */
 import { KeyedHeap } from '../../../base/heap.ts'
+import type { Holdings } from './partitions.ts'
 
 /** The deadlines are in monotonic ms. */
 export interface MemberDeadlines {
@@ -8,8 +9,8 @@ export interface MemberDeadlines {
   readonly sessionMs: number
   /** By when the member must have revoked its partitions, joined or synced; Infinity when nothing is expected. */
   readonly rebalanceMs: number
-  /** Whether the member has reported to this coordinator that it owns exactly its assignment. */
-  readonly hasAcknowledged: boolean
+  /** The assignment that the member's last report to this coordinator has matched; null if there is none. */
+  readonly acknowledged: Holdings | null
 }
 
 export type TimerChange =

@@ -84,6 +84,23 @@ t.test('a partition is not revoked from a member that has missed its assignment'
   t.strictSame(stage.named(stage.heartbeat('x', 3, stage.owning(0, 1)).value), ['a-0'])
 })
 
+t.test('nor is one that it has gained within its epoch, until its rebalance timeout', async (t) => {
+  const missedGain = () => {
+    const stage = revoking()
+    stage.heartbeat('x', 2, stage.owning(0))
+    stage.heartbeat('y', 3)
+    stage.heartbeat('y', 3, { topics: [] })
+    return stage
+  }
+  const [stage, silent] = [missedGain(), missedGain()]
+  t.strictSame(stage.named(stage.heartbeat('y', 3).value), ['a-1'])
+  t.strictSame(stage.named(stage.heartbeat('y', 3, stage.owning(1)).value), [])
+  silent.harness.advance(rebalanceMs - 1)
+  t.equal(silent.heartbeat('y', 3).refused, undefined)
+  silent.harness.advance(1)
+  t.strictSame(memberIds(silent), ['x'])
+})
+
 t.test('only a member that waits for partitions is asked to return early', async (t) => {
   const stage = revoking()
   t.equal(stage.heartbeat('y', 3).value.heartbeatIntervalMs, 500)
