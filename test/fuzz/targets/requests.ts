@@ -70,7 +70,8 @@ export async function fuzzRequests(fuzz: FuzzCase): Promise<void> {
   await inTime(node, 'the shutdown', node.stop())
   const { requestBytes, outboundBytes, fetchesParked } = broker.figures()
   assert.deepEqual([requestBytes, outboundBytes, fetchesParked], [0, 0, 0], 'memory of requests is released')
-  node.settings = settings
+  // The fuzzer may have stored ACLs that would deny the fetch.
+  node.settings = { ...settings, 'lograft.acls.ignore': true }
   await inTime(node, 'the restart', node.start())
   assert.deepEqual(await inTime(node, 'a fetch', node.consume('untouched')), ['a'])
   assert.deepEqual(node.eventNames('error'), [], 'what was stored can be read')
