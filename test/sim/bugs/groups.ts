@@ -72,8 +72,8 @@ export const groupBugs: readonly Bug[] = [
     edits: [
       edit(
         'machines/groups/modern/consumer-heartbeat',
-        "edit.renew(member, progress.revoking.size > 0 ? 'keep' : 'stop');",
-        'void 0;',
+        "edit.renew(member, 'stop', acknowledged);",
+        "progress === member.progress || edit.renew(member, 'stop', acknowledged);",
       ),
     ],
   },
