@@ -1,4 +1,5 @@
 """The same as java/Positions.java, with librdkafka."""
+import contextlib
 import json
 import select
 import sys
@@ -12,9 +13,8 @@ consumer = Consumer({
     'group.id': args['group'],
     'auto.offset.reset': args['reset'],
     'isolation.level': 'read_committed',
-    'auto.commit.interval.ms': 200,
-    # librdkafka would also store the offsets of prefetched transaction markers, and so could commit past unread records.
-    'enable.auto.offset.store': False,
+    # An automatic commit may include prefetched transaction markers, and its retry may overwrite a later commit.
+    'enable.auto.commit': False,
 })
 consumer.subscribe(args['topics'])
 positions = {}
@@ -24,22 +24,25 @@ def poll():
     record = consumer.poll(0.1)
     if record is not None and record.error() is None:
         print(json.dumps({'event': 'record', 'topic': record.topic(), 'partition': record.partition(), 'offset': record.offset()}))
-        consumer.store_offsets(record)
         positions[record.topic(), record.partition()] = record.offset() + 1
 
 
 def commit():
-    """Names the offsets, because librdkafka forgets the stored ones when it loses its partitions."""
     offsets = [TopicPartition(topic, partition, offset) for (topic, partition), offset in positions.items()]
     for result in consumer.commit(offsets=offsets, asynchronous=False):
         if result.error is not None:
             raise KafkaException(result.error)
 
 
+commit_due = 0
 while not select.select([sys.stdin], [], [], 0)[0]:
     poll()
+    if positions and time.monotonic() >= commit_due:
+        with contextlib.suppress(KafkaException):
+            commit()
+        commit_due = time.monotonic() + 0.2
 
-# close() commits too, but hides a failure. After a broker's crash, the consumer may first have to rejoin its group.
+# After a broker's crash, the consumer may first have to rejoin its group.
 deadline = time.monotonic() + 60
 while positions:
     try:
