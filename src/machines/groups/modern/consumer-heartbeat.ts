@@ -46,7 +46,8 @@ export function consumerHeartbeat(context: Context, command: ConsumerHeartbeatCo
   const acknowledged = owned === null ? edit.acknowledgedBy(member) : matchOf(owned, [next, member.progress])
   const isAcknowledged = ({ assigned }: MemberProgress) =>
     isSameHoldings(assigned, acknowledged ?? noPartitions)
-  // A client that has missed its new partitions would see no change in their revocation, and would never confirm it.
+  // A revocation waits if it would restore the last acknowledged assignment. A client that has missed the assignment in
+  // between would see no change, and so would never acknowledge the revocation.
   const isPostponed =
     acknowledged !== null && next !== member.progress && next.revoking.size > 0 && isAcknowledged(next)
   const progress = isPostponed ? member.progress : next
@@ -56,13 +57,13 @@ export function consumerHeartbeat(context: Context, command: ConsumerHeartbeatCo
   const isFull =
     isJoin ||
     (command.rebalanceTimeoutMs !== null && (command.topics ?? command.regex) !== null && owned !== null)
-  // Partitions move within an epoch, and librdkafka sends no full request after a timeout, so only a report shows that
-  // a response has arrived.
+  // The assignment is resent until the client lists it as its owned partitions, because nothing else reveals a lost
+  // response: an assignment can change without a new member epoch, and librdkafka sends no full heartbeat after a timeout.
   const needsAssignment = isFull || progress.revoking.size > 0 || !isAcknowledged(progress)
   return replyWithProgress(edit, member, progress, { memberEpoch, needsAssignment })
 }
 
-/** Returns the first of these assignments that consists of exactly the reported partitions. */
+/** Returns the assignment of the first candidate that equals the client's owned partitions, or null if none does. */
 function matchOf(owned: PartitionList, candidates: readonly MemberProgress[]): Holdings | null {
   const reported = holdingsOf(owned, joinEpoch)
   return candidates.find(({ assigned }) => isSameHoldings(assigned, reported))?.assigned ?? null

@@ -46,7 +46,10 @@ export function fencedEpoch({ id, progress }: ModernMember, epoch: number): Refu
   )
 }
 
-/** Stores the member's next progress, and tells the client. @param needsAssignment even if it has not changed */
+/**
+ * Stores the member's next progress, and tells the client. The response omits an unchanged assignment, unless
+ * `needsAssignment` is set.
+ */
 export function replyWithProgress(
   edit: Edit,
   member: ModernMember,

@@ -9,7 +9,10 @@ export interface MemberDeadlines {
   readonly sessionMs: number
   /** By when the member must have revoked its partitions, joined or synced; Infinity when nothing is expected. */
   readonly rebalanceMs: number
-  /** The assignment that the member's last report to this coordinator has matched; null if there is none. */
+  /**
+   * The assignment that the member last acknowledged, by listing it as its owned partitions. It is null if the latest
+   * list matched no assignment, or if this coordinator has received none.
+   */
   readonly acknowledged: Holdings | null
 }
 
