@@ -8,7 +8,7 @@ import { applyShareChange, forgetSharedTopics } from '../share-state/changes.ts'
 import type { GroupChange } from './changes.ts'
 import { deadlineOf, type Group, type GroupMembership } from './group.ts'
 import { applyModernChange } from './modern/apply.ts'
-import type { TimerChange } from './modern/timers.ts'
+import type { MemberSessionChange } from './modern/sessions.ts'
 import {
   commitPending,
   deletePending,
@@ -124,7 +124,7 @@ function deleteOffsets(
 
 /** Changes of the volatile state, which only the leading member keeps. */
 export type GroupVolatile =
-  | TimerChange
+  | MemberSessionChange
   | { readonly type: 'groupChanged'; readonly group: Group }
   | {
       readonly type: 'sessionRenewed'
@@ -178,11 +178,11 @@ export function applyGroupVolatile(state: GroupsState, change: GroupVolatile): v
       state.live.delete(change.groupId)
       state.deadlines.delete(change.groupId)
       return
-    case 'deadlinesSet':
-      state.timers.set(change.deadlines)
+    case 'memberSessionSet':
+      state.memberSessions.set(change.session)
       return
-    case 'deadlinesCleared':
-      state.timers.delete(change.groupId, change.memberId)
+    case 'memberSessionEnded':
+      state.memberSessions.delete(change.groupId, change.memberId)
       return
     case 'sweepMoved':
       state.sweep = change.sweep

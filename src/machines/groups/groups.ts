@@ -67,7 +67,7 @@ export function groupsMachine(settings: GroupSettings, cluster: ClusterReader = 
     deadline: (state) =>
       Math.min(
         state.deadlines.min?.priority ?? Number.POSITIVE_INFINITY,
-        state.timers.nextMs,
+        state.memberSessions.nextMs,
         state.sweep.nextMs,
       ),
     onDeadline: () => ({ type: 'tick' }),
@@ -242,7 +242,7 @@ function resign(state: GroupsState): Token[] {
   }
   state.live.clear()
   state.deadlines.clear()
-  state.timers.clear()
+  state.memberSessions.clear()
   state.sweep = noSweep
   return tokens
 }

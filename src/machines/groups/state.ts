@@ -9,7 +9,7 @@ import { KeyedHeap } from '../../base/heap.ts'
 import { emptyShareState, type ShareState } from '../share-state/state.ts'
 import type { Group, GroupMembership } from './group.ts'
 import type { ModernGroup } from './modern/group.ts'
-import { MemberTimers } from './modern/timers.ts'
+import { MemberSessions } from './modern/sessions.ts'
 
 export interface GroupsState {
   readonly groups: Map<string, GroupRecord>
@@ -25,7 +25,7 @@ export interface GroupsState {
    * sessions without updating it.
    */
   readonly deadlines: KeyedHeap<string>
-  readonly timers: MemberTimers
+  readonly memberSessions: MemberSessions
   sweep: Sweep
   /**
    * The coordinator's time at monotonic 0. Offsets age by the coordinator's time, which resumes from the newest stored
@@ -108,7 +108,7 @@ export function emptyGroupsState(): GroupsState {
     delivery: emptyShareState(),
     live: new Map(),
     deadlines: new KeyedHeap(),
-    timers: new MemberTimers(),
+    memberSessions: new MemberSessions(),
     sweep: noSweep,
     timeZeroMs: 0,
   }

@@ -44,7 +44,7 @@ export function downgrade(edit: Edit, leaving: ReadonlySet<string>): Group {
   draft.store()
   for (const id of leaving) draft.remove(id)
   openJoinPhase(draft)
-  for (const id of edit.group.members.keys()) edit.clearDeadlines(id)
+  for (const id of edit.group.members.keys()) edit.endSession(id)
   edit.include(draft.decision)
   return draft.group
 }

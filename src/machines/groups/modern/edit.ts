@@ -114,15 +114,15 @@ export class Edit {
 
   remove(memberId: string): void {
     this.changes.push({ type: 'memberRemoved', groupId: this.group.id, memberId })
-    this.clearDeadlines(memberId)
+    this.endSession(memberId)
   }
 
-  clearDeadlines(memberId: string): void {
-    this.volatile.push({ type: 'deadlinesCleared', groupId: this.group.id, memberId })
+  endSession(memberId: string): void {
+    this.volatile.push({ type: 'memberSessionEnded', groupId: this.group.id, memberId })
   }
 
   acknowledgedBy({ id }: ModernMember): Holdings | null {
-    return this.context.state.timers.of(this.group.id, id)?.acknowledged ?? null
+    return this.context.state.memberSessions.of(this.group.id, id)?.acknowledged ?? null
   }
 
   /** Renews the member's session. `rebalanceTimer` says what becomes of its rebalance timeout. */
@@ -135,7 +135,7 @@ export class Edit {
     const { state, now } = this.context
     const groupId = this.group.id
     const never = Number.POSITIVE_INFINITY
-    const runningMs = state.timers.of(groupId, memberId)?.rebalanceMs ?? never
+    const runningMs = state.memberSessions.of(groupId, memberId)?.rebalanceMs ?? never
     const freshMs = now.monotonicMs + profile.rebalanceTimeoutMs
     const rebalanceMs = {
       keep: runningMs,
@@ -145,8 +145,8 @@ export class Edit {
     }[rebalanceTimer]
     const sessionMs = now.monotonicMs + (profile.classic ?? this.timing).sessionTimeoutMs
     this.volatile.push({
-      type: 'deadlinesSet',
-      deadlines: { groupId, memberId, sessionMs, rebalanceMs, acknowledged },
+      type: 'memberSessionSet',
+      session: { groupId, memberId, sessionMs, rebalanceMs, acknowledged },
     })
   }
 }

@@ -20,13 +20,16 @@ export function removeMembers(edit: Edit, memberIds: ReadonlySet<string>): void 
 
 export function expireMembers(context: Context): GroupDecision[] {
   const { state, now } = context
-  const expired = Map.groupBy(state.timers.expired(now.monotonicMs, membersPerTick), ({ groupId }) => groupId)
+  const expired = Map.groupBy(
+    state.memberSessions.expired(now.monotonicMs, membersPerTick),
+    ({ groupId }) => groupId,
+  )
   const decisions: GroupDecision[] = []
-  for (const [groupId, deadlines] of expired) {
+  for (const [groupId, sessions] of expired) {
     const group = state.groups.get(groupId)?.modern
-    assert(group != null, 'only the members of a modern group have timers')
+    assert(group != null, 'only the members of a modern group have these sessions')
     const edit = new Edit(group, context)
-    removeMembers(edit, new Set(deadlines.map(({ memberId }) => memberId)))
+    removeMembers(edit, new Set(sessions.map(({ memberId }) => memberId)))
     decisions.push(edit.decision)
     // End the tick after a downgrade: several could exceed the size of a decision, and a tick must not be rejected.
     if (edit.changes.some(({ type }) => type === 'groupStored')) break

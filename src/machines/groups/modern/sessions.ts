@@ -1,9 +1,9 @@
-/** When the members of consumer groups and share groups are removed. This is volatile state. */
+/** The sessions of the members of consumer groups and share groups. This is volatile state. */
 import { KeyedHeap } from '../../../base/heap.ts'
 import type { Holdings } from './partitions.ts'
 
 /** The deadlines are in monotonic ms. */
-export interface MemberDeadlines {
+export interface MemberSession {
   readonly groupId: string
   readonly memberId: string
   readonly sessionMs: number
@@ -16,39 +16,39 @@ export interface MemberDeadlines {
   readonly acknowledged: Holdings | null
 }
 
-export type TimerChange =
-  | { readonly type: 'deadlinesSet'; readonly deadlines: MemberDeadlines }
-  | { readonly type: 'deadlinesCleared'; readonly groupId: string; readonly memberId: string }
+export type MemberSessionChange =
+  | { readonly type: 'memberSessionSet'; readonly session: MemberSession }
+  | { readonly type: 'memberSessionEnded'; readonly groupId: string; readonly memberId: string }
 
-export class MemberTimers {
-  readonly #byGroup = new Map<string, Map<string, MemberDeadlines>>()
-  readonly #heap = new KeyedHeap<MemberDeadlines>()
+export class MemberSessions {
+  readonly #byGroup = new Map<string, Map<string, MemberSession>>()
+  readonly #heap = new KeyedHeap<MemberSession>()
 
   get nextMs(): number {
     return this.#heap.min?.priority ?? Number.POSITIVE_INFINITY
   }
 
-  of(groupId: string, memberId: string): MemberDeadlines | undefined {
+  of(groupId: string, memberId: string): MemberSession | undefined {
     return this.#byGroup.get(groupId)?.get(memberId)
   }
 
-  expired(nowMs: number, limit: number): MemberDeadlines[] {
+  expired(nowMs: number, limit: number): MemberSession[] {
     return this.#heap.upTo(nowMs, limit)
   }
 
-  set(deadlines: MemberDeadlines): void {
-    const { groupId, memberId, sessionMs, rebalanceMs } = deadlines
+  set(session: MemberSession): void {
+    const { groupId, memberId, sessionMs, rebalanceMs } = session
     const before = this.of(groupId, memberId)
     if (before !== undefined) this.#heap.delete(before)
-    this.#byGroup.getOrInsertComputed(groupId, () => new Map()).set(memberId, deadlines)
-    this.#heap.set(deadlines, Math.min(sessionMs, rebalanceMs))
+    this.#byGroup.getOrInsertComputed(groupId, () => new Map()).set(memberId, session)
+    this.#heap.set(session, Math.min(sessionMs, rebalanceMs))
   }
 
   delete(groupId: string, memberId: string): void {
     const members = this.#byGroup.get(groupId)
-    const deadlines = members?.get(memberId)
-    if (members === undefined || deadlines === undefined) return
-    this.#heap.delete(deadlines)
+    const session = members?.get(memberId)
+    if (members === undefined || session === undefined) return
+    this.#heap.delete(session)
     members.delete(memberId)
     if (members.size === 0) this.#byGroup.delete(groupId)
   }
