@@ -31,6 +31,11 @@ export abstract class ModelClient {
     readonly instanceId: string | null,
   ) {}
 
+  /** The owned partitions that no other member may have. */
+  exclusive(): Set<string> {
+    return this.owned
+  }
+
   abstract step(conditions: Conditions): void
   abstract subscribe(topics: readonly string[]): void
   abstract close(): void
@@ -51,6 +56,8 @@ export abstract class ModelClient {
 
 export class ConsumerClient extends ModelClient {
   assignor: string | null = null
+  /** After a lost response, librdkafka repeats its request, whereas the Java client sends a full one. */
+  repeatsRequests = false
   #assigned = new Set<string>()
   #needsFullRequest = true
   #needsAcknowledgement = false
@@ -71,6 +78,7 @@ export class ConsumerClient extends ModelClient {
         : {}),
       ...(this.#needsFullRequest || this.#needsAcknowledgement ? { owned: this.ownedList } : {}),
     })
+    if (isLost && this.repeatsRequests) return
     this.#needsFullRequest = isLost || call.refused !== undefined
     this.#needsAcknowledgement = false
     if (isLost) return
@@ -85,7 +93,9 @@ export class ConsumerClient extends ModelClient {
     assert.ok(memberEpoch >= Math.max(1, this.epoch), 'a member epoch does not decrease')
     this.epoch = memberEpoch
     if (assignment === null) return
+    const ownedBefore = this.owned.size
     this.#assigned = this.accept(assignment)
+    this.#needsAcknowledgement = this.owned.size > ownedBefore
     this.#delaysRevocation = isLate
   }
 
@@ -105,6 +115,21 @@ export class ClassicClient extends ModelClient {
   #mustJoin = true
   #joining: Call<JoinReply> | null = null
   #syncing: Call<SyncReply> | null = null
+  #forfeited = new Set<string>()
+
+  /**
+   * As in Kafka, a rebalance that times out keeps an absent static member, and may reassign its partitions. The member's
+   * commits are then fenced by the generation.
+   */
+  override exclusive(): Set<string> {
+    const group = this.stage.harness.state.live.get('g')
+    const reply = this.#joining?.reply
+    const joined = reply?.type === 'joined' ? reply.generation : this.epoch
+    const isPassedOver =
+      this.instanceId !== null && group?.phase !== 'PreparingRebalance' && joined < (group?.generation ?? 0)
+    this.#forfeited = this.owned.intersection(isPassedOver ? this.owned : this.#forfeited)
+    return this.owned.difference(this.#forfeited)
+  }
 
   step({ isLate }: Conditions): void {
     if (this.#joining !== null) this.#finishJoin(this.#joining)

@@ -51,9 +51,10 @@ class History {
   checkOwners(): void {
     const owners = new Map<string, string>()
     const members = this.#members
-    for (const { memberId, owned } of this.clients) {
+    for (const client of this.clients) {
+      const { memberId } = client
       if (!members.has(memberId)) continue
-      for (const key of owned) {
+      for (const key of client.exclusive()) {
         if (this.stage.catalog.byId(key.slice(0, 36)) === undefined) continue
         assert.equal(owners.get(key), undefined, `${key} is owned by ${memberId} and ${owners.get(key)}`)
         owners.set(key, memberId)
@@ -63,11 +64,13 @@ class History {
 
   converge(): void {
     const { stage, clients } = this
-    for (let round = 0; round < 50; round++) {
+    // A crashed static member makes each classic rebalance last its whole timeout, until its session expires.
+    for (let round = 0; round < 80; round++) {
       // Classic clients notice changes of their topics themselves.
       if (round === 25 && stage.group === null) for (const client of clients) client.subscribe(client.topics)
       for (const client of clients) {
-        client.step({ isLost: false, isLate: false })
+        // The last faults are lost responses, so that no later change of the group makes up for one.
+        client.step({ isLost: round < 10 && this.random.chance(0.4), isLate: false })
         this.checkOwners()
       }
       stage.harness.advance(sessionMs / 10)
@@ -111,6 +114,7 @@ class History {
       ? Object.assign(new ClassicClient(stage, topics, instanceId), { isCooperative: random.chance(0.5) })
       : Object.assign(new ConsumerClient(stage, topics, instanceId), {
           assignor: pick([null, 'uniform', 'range'], random),
+          repeatsRequests: random.chance(0.5),
         })
     clients.add(client)
   }
