@@ -2,13 +2,11 @@
 import type { Sample, Scenario } from './benchmark.ts'
 import { diagnostics } from './samples.ts'
 import type { Contestant } from './turns.ts'
-import { compilerPercentMax, syncingKafka } from './verdicts.ts'
+import { compilerPercentMax } from './verdicts.ts'
 
 /** The compiler works in bursts, so a single quiet turn may be a pause. */
 const quietTurnsMin = 2
 const attemptsMax = 2
-/** A syncing Kafka shares its JVM with the usual one, so only the code that syncs is still cold. */
-const syncingTurnsMax = 4
 
 export interface WarmUpTurns {
   readonly max: number
@@ -40,8 +38,7 @@ export async function warmUpAll<C extends Contestant>(
 ): Promise<void> {
   const warmed = turns.warmsOnlyClient === true ? contestants.slice(0, 1) : contestants
   for (const one of warmed.toSorted((a, b) => Number(b.name === 'Kafka') - Number(a.name === 'Kafka'))) {
-    const max = one.name === syncingKafka ? Math.min(turns.max, syncingTurnsMax) : turns.max
-    const percents = await warmUp({ ...turns, max }, () => turn(one))
+    const percents = await warmUp(turns, () => turn(one))
     if (percents.length > 0)
       process.stderr.write(
         `${scenario.name}: ${one.name}'s compiler in the warm-up, %: ${percents.map(Math.round).join(' ')}\n`,

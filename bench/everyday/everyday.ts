@@ -43,7 +43,7 @@ const commits: Row = {
   name: 'commits',
   title: 'synchronous offset commits, 8 consumers, three brokers',
   rounds: 3,
-  warmUpTurns: { max: 50, withoutJvm: 7 },
+  warmUpTurns: { max: 70, withoutJvm: 20 },
   ...comparedWithSyncing('commit'),
   open: (context) => openTimedSession(context, { command: ['commits', 8], partitions: 1 }, 'commit'),
 }
