@@ -104,7 +104,8 @@ export async function retryFailedItems<Item>(
 }
 
 /**
- * Like `retryFailedItems`, for a request that only the leader of a partition serves.
+ * Like `retryFailedItems`, for a request that only the leader of a partition serves. The request must be safe to repeat.
+ * REQUEST_TIMED_OUT is retried too, because a leader that is deposed before its commit responds with it.
  * @param request resolves to the response's row for each of `items`, in their order
  * @returns each of `partitions` with its row
  */
@@ -119,7 +120,8 @@ export async function retryFailedPartitions<Item extends TopicPartition, Row ext
     const rows = await request(leader, items)
     return items.map((item, at) => {
       const { error } = itemResult(item, rows[at], `partition ${partitionName(item)}`)
-      return error !== null && isTransient(error) ? error : { row: rows[at], error }
+      const isRetried = error !== null && (isTransient(error) || error.code === 'REQUEST_TIMED_OUT')
+      return isRetried ? error : { row: rows[at], error }
     })
   })
   throwErrors(results.flatMap(({ error }) => error ?? []))

@@ -83,3 +83,18 @@ t.test(
     t.strictSame(await other.listTopics(), [])
   },
 )
+
+t.test(
+  'a deletion of records is repeated after the timeout with which a deposed leader responds',
+  async (t) => {
+    const cluster = await clusterFor(t)
+    const client = clientFor(t, cluster)
+    const orders = { topic: 'orders', partition: 0 }
+    await client.admin().createTopics([{ name: 'orders' }])
+    await client.producer().sendAll(['a', 'b', 'c'].map((value) => ({ ...orders, value })))
+    const fault = cluster.faults.failRequests({ api: 'DeleteRecords', error: 'REQUEST_TIMED_OUT', times: 1 })
+    const deleted = await client.admin().deleteRecords([{ ...orders, before: 2 }])
+    t.strictSame(deleted, [{ ...orders, lowWatermark: 2 }])
+    t.equal(fault.fired, 1)
+  },
+)
