@@ -7,7 +7,7 @@ import { CreateTopics } from '../../src/protocol/apis/create-topics.ts'
 import { DeleteRecords } from '../../src/protocol/apis/delete-records.ts'
 import { DeleteTopics } from '../../src/protocol/apis/delete-topics.ts'
 import { zeroUuid } from '../../src/protocol/notation.ts'
-import { asKafkaError, BrokerRefused, type KafkaError, throwErrors } from '../base/errors.ts'
+import { asKafkaError, BrokerRefused, KafkaError, throwErrors } from '../base/errors.ts'
 import { checkList, checkOptions, checkWholeNumber } from '../base/options.ts'
 import { checkTopic, distinctPartitions, partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
@@ -311,7 +311,7 @@ export async function createPartitions(
 }
 
 export interface RecordsToDelete extends TopicPartition {
-  /** The offset below which all records are deleted; 'end' deletes all records. */
+  /** The offset below which all records are deleted. 'end' deletes all, and may include those sent during the call. */
   readonly before: number | 'end'
 }
 
@@ -333,7 +333,17 @@ export async function deleteRecords(
   // Of several bounds for a partition the largest includes the others.
   const bound = ({ before }: RecordsToDelete): number => (before === 'end' ? Infinity : before)
   const largest = distinctPartitions([...wanted].sort((a, b) => bound(a) - bound(b)))
+  // The request has no topic id, so the client must keep a retry away from a topic that has been created since.
+  const topicIds = new Map<string, string>()
+  cluster.metadata.markStale()
   const rows = await retryFailedPartitions(cluster, 'deletion of records', largest, async (leader, items) => {
+    for (const { topic, route } of items) {
+      if (topicIds.getOrInsert(topic, route.topicId) === route.topicId) continue
+      throw new KafkaError(
+        'INCONSISTENT_TOPIC_ID',
+        `topic ${topic} was deleted and created again during the deletion of its records`,
+      )
+    }
     const topics = byTopic(items, ({ partition, before }) => ({
       partitionIndex: partition,
       offset: before === 'end' ? -1 : before,

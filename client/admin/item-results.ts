@@ -105,7 +105,8 @@ export async function retryFailedItems<Item>(
 
 /**
  * Like `retryFailedItems`, for a request that only the leader of a partition serves. The request must be safe to repeat.
- * REQUEST_TIMED_OUT is retried too, because a leader that is deposed before its commit responds with it.
+ * REQUEST_TIMED_OUT is retried once for each leader epoch, because a leader that is deposed before its commit responds
+ * with it. A leader that repeats it is waiting for something else, such as disk space, which the caller should learn.
  * @param request resolves to the response's row for each of `items`, in their order
  * @returns each of `partitions` with its row
  */
@@ -116,12 +117,18 @@ export async function retryFailedPartitions<Item extends TopicPartition, Row ext
   request: (leader: number, items: readonly (Item & Query)[]) => Promise<readonly (Row | undefined)[]>,
 ): Promise<[Item, Row][]> {
   checkList(what, partitions)
+  /** By partition, the leader epoch of the last attempt that has timed out. */
+  const timedOut = new Map<string, number>()
   const results = await retryAtLeaders(cluster, what, partitions, async (leader, items) => {
     const rows = await request(leader, items)
     return items.map((item, at) => {
-      const { error } = itemResult(item, rows[at], `partition ${partitionName(item)}`)
-      const isRetried = error !== null && (isTransient(error) || error.code === 'REQUEST_TIMED_OUT')
-      return isRetried ? error : { row: rows[at], error }
+      const name = partitionName(item)
+      const { error } = itemResult(item, rows[at], `partition ${name}`)
+      if (error?.code === 'REQUEST_TIMED_OUT' && timedOut.get(name) !== item.route.leaderEpoch) {
+        timedOut.set(name, item.route.leaderEpoch)
+        return error
+      }
+      return error !== null && isTransient(error) ? error : { row: rows[at], error }
     })
   })
   throwErrors(results.flatMap(({ error }) => error ?? []))

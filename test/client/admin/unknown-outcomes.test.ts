@@ -98,3 +98,46 @@ t.test(
     t.equal(fault.fired, 1)
   },
 )
+
+t.test('a deletion of records ends at the second timeout from one leader', async (t) => {
+  const { faults, admin } = await start(t)
+  await admin.createTopics([{ name: 'orders' }])
+  const fault = faults.failRequests({ api: 'DeleteRecords', error: 'REQUEST_TIMED_OUT', times: 3 })
+  await t.rejects(admin.deleteRecords([{ topic: 'orders', partition: 0, before: 0 }]), {
+    name: 'BrokerRefused',
+    code: 'REQUEST_TIMED_OUT',
+  })
+  t.equal(fault.fired, 2)
+})
+
+t.test('the retry of a deletion of records spares a topic that has been created since', async (t) => {
+  const cluster = await clusterFor(t)
+  const admin = clientFor(t, cluster, { clientId: 'retrier' }).admin()
+  const other = clientFor(t, cluster).admin()
+  const orders = { topic: 'orders', partition: 0 }
+  const create = async () => {
+    await other.createTopics([{ name: 'orders' }])
+    const producer = clientFor(t, cluster).producer()
+    await producer.sendAll(['a', 'b', 'c'].map((value) => ({ ...orders, value })))
+  }
+  await create()
+  const dropped = cluster.faults.dropResponses({ api: 'DeleteRecords', times: 1 })
+  const refused = t.rejects(admin.deleteRecords([{ ...orders, before: 2 }]), {
+    code: 'INCONSISTENT_TOPIC_ID',
+  })
+  await dropped.whenFired()
+  const held = cluster.faults.delayRequests({ api: 'Metadata', clientId: 'retrier', ms: Infinity })
+  await other.deleteTopics(['orders'])
+  await create()
+  held.undo()
+  await refused
+  t.equal((await cluster.records('orders')).length, 3)
+
+  await other.deleteTopics(['orders'])
+  await create()
+  t.strictSame(
+    await admin.deleteRecords([{ ...orders, before: 2 }]),
+    [{ ...orders, lowWatermark: 2 }],
+    'a new call means the current topic, whatever the client has cached',
+  )
+})
