@@ -73,9 +73,16 @@ export class Audit {
       )
     )
       this.#recorder.count('accident: a copy is kept and named')
-    else if (this.#cluster.stateChecker.hasStartedOver && path.includes('/orphans/'))
+    else if (this.#isNamedByRecovery(path))
       this.#recorder.count('accident: a copy is kept, and named by the plan of a recovery')
     else this.#recorder.violate(`accident-unnamed: ${where} is kept in ${path}, which no event names`)
+  }
+
+  /** A recovery keeps orphans, and renames a damaged copy so that it never expires. Its plan tells how to list both. */
+  #isNamedByRecovery(path: string): boolean {
+    const { stateChecker, events } = this.#cluster
+    const isRenamed = events.some(({ message }) => message.includes(`${path}.damaged`))
+    return stateChecker.hasStartedOver && (path.includes('/orphans/') || isRenamed)
   }
 
   #setAsideOn({ node, quorum }: Holding): string[] {
