@@ -121,8 +121,10 @@ t.test('no spelling on any route reads or changes what is denied', async (t) => 
       const title = `${request[0]} ${request[1]}: ${status} ${text.slice(0, 500)}`
       assert.doesNotMatch(text, secrets, title)
       assert.ok(status < 500, title)
+      // A topic may have the name of a denied subject, and that topic is not denied.
+      const shown = text.replaceAll(/(?<="topic":|"name":|"topics":\[[^\]]*)"pay\.roll-value"/g, '')
       if (!/pay|audit/.test(JSON.stringify(request)))
-        assert.doesNotMatch(text, /"(pay\.roll|audit\.ors|(:\.hr:)?pay\.roll-value)"/, title)
+        assert.doesNotMatch(shown, /"(pay\.roll|audit\.ors|(:\.hr:)?pay\.roll-value)"/, title)
     }
     assert.equal(await deniedState(), before)
   })
@@ -135,6 +137,8 @@ t.test('no spelling on any route reads or changes what is denied', async (t) => 
   }
   const subjects = [...deniedSubjects, ':.__GLOBAL:'].flatMap((name) => [name, `:.:${name}`, `:.::.:${name}`])
   const examples = subjects.map((subject): [Names] => [{ ...plain, subject }])
+  const namesake = { ...plain, topic: 'pay.roll-value', group: 'audit.ors-0', subject: 'pay.roll-value' }
+  examples.push([namesake], [{ ...namesake, isIndirect: true }])
   await fc.assert(property, { ...runs(30), examples })
   t.ok(routes.length > 50 && statuses.has(200) && statuses.has(403))
 })
