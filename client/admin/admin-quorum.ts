@@ -51,19 +51,16 @@ export async function describeQuorums(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
 ): Promise<PartitionQuorum[]> {
-  const rows = await retryFailedPartitions(
-    cluster,
-    'quorums of partitions',
-    partitions,
-    async (leader, items) => {
-      const topics = items.map(({ topic, partition }) => ({
-        topicName: topic,
-        partitions: [{ partitionIndex: partition }],
-      }))
-      const response = await cluster.request(leader, DescribeQuorum, { topics })
-      return response.topics.map((topic) => topic.partitions[0])
-    },
-  )
+  const what = 'quorums of partitions'
+  const rows = await retryFailedPartitions(cluster, what, partitions, async (leader, items) => {
+    const topics = items.map(({ topic, partition }) => ({
+      topicName: topic,
+      partitions: [{ partitionIndex: partition }],
+    }))
+    const response = await cluster.request(leader, DescribeQuorum, { topics })
+    expectNoError(response.errorCode, what, response.errorMessage)
+    return response.topics.map((topic) => topic.partitions[0])
+  })
   return rows.map(([item, row]) => ({ ...item, ...toQuorum(row) }))
 }
 

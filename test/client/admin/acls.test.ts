@@ -51,3 +51,13 @@ t.test('metrics count ACLs and denials', async (t) => {
     /^lograft_authorization_denials_total\{resource_type="Topic",operation="DescribeConfigs"\} 1$/m,
   )
 })
+
+t.test('a user who may not describe the cluster learns why the quorums are missing', async (t) => {
+  await admin.createTopics([{ name: 'public' }])
+  await admin.createAcls([
+    { ...acl, operation: 'Describe', resourceType: 'Cluster', resourceName: 'kafka-cluster' },
+  ])
+  await t.rejects(admin.describeQuorums([{ topic: 'public', partition: 0 }]), {
+    code: 'CLUSTER_AUTHORIZATION_FAILED',
+  })
+})
