@@ -12,6 +12,7 @@ import { checkList, checkOptions, checkWholeNumber } from '../base/options.ts'
 import { checkTopic, distinctPartitions, partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { TopicMetadata } from '../connection/metadata.ts'
+import { type Router, withRoutes } from '../partitions/leader-queue.ts'
 import { byTopic, rowFinder } from '../partitions/topic-lists.ts'
 import {
   checkLimits,
@@ -331,31 +332,48 @@ export async function deleteRecords(
     if (item.before !== 'end' && item.before !== -1) checkWholeNumber('before', item.before)
   }
   // Of several bounds for a partition the largest includes the others.
-  const bound = ({ before }: RecordsToDelete): number => (before === 'end' ? Infinity : before)
+  const bound = ({ before }: RecordsToDelete): number =>
+    before === 'end' || before === -1 ? Infinity : before
   const largest = distinctPartitions([...wanted].sort((a, b) => bound(a) - bound(b)))
-  // The request has no topic id, so the client must keep a retry away from a topic that has been created since.
-  const topicIds = new Map<string, string>()
-  cluster.metadata.markStale()
-  const rows = await retryFailedPartitions(cluster, 'deletion of records', largest, async (leader, items) => {
-    for (const { topic, route } of items) {
-      if (topicIds.getOrInsert(topic, route.topicId) === route.topicId) continue
-      throw new KafkaError(
-        'INCONSISTENT_TOPIC_ID',
-        `topic ${topic} was deleted and created again during the deletion of its records`,
-      )
-    }
-    const topics = byTopic(items, ({ partition, before }) => ({
-      partitionIndex: partition,
-      offset: before === 'end' ? -1 : before,
-    }))
-    const timeoutMs = cluster.settings.requestTimeoutMs
-    const rowOf = rowFinder((await cluster.request(leader, DeleteRecords, { topics, timeoutMs })).topics)
-    return items.map(({ route }) => rowOf(route))
-  })
+  const rows = await retryFailedPartitions(
+    cluster,
+    'deletion of records',
+    largest,
+    async (leader, items) => {
+      const topics = byTopic(items, ({ partition, before }) => ({
+        partitionIndex: partition,
+        offset: before === 'end' ? -1 : before,
+      }))
+      const timeoutMs = cluster.settings.requestTimeoutMs
+      const rowOf = rowFinder((await cluster.request(leader, DeleteRecords, { topics, timeoutMs })).topics)
+      return items.map(({ route }) => rowOf(route))
+    },
+    { router: routerToSameTopics() },
+  )
   const starts = new Map(rows.map(([item, row]) => [partitionName(item), row.lowWatermark]))
   return wanted.map(({ topic, partition }) => ({
     topic,
     partition,
     lowWatermark: starts.get(partitionName({ topic, partition })) as number,
   }))
+}
+
+/** DeleteRecords has no topic ids, so the client must keep a retry away from a topic that has been created since. */
+function routerToSameTopics(): Router<RecordsToDelete> {
+  const firstIds = new Map<string, string>()
+  return async (cluster, items) => {
+    // Another call may have filled the cache long before this attempt.
+    const { topics } = await cluster.metadata.refresh(new Set(items.map(({ topic }) => topic)))
+    // The ids are noted before the routing, which fails for as long as any partition has no leader.
+    for (const { name, topicId } of topics.values()) firstIds.getOrInsert(name, topicId)
+    const queries = await withRoutes(cluster, items)
+    for (const { topic, route } of queries) {
+      if (firstIds.getOrInsert(topic, route.topicId) === route.topicId) continue
+      throw new KafkaError(
+        'INCONSISTENT_TOPIC_ID',
+        `topic ${topic} was deleted and created again during the deletion of its records`,
+      )
+    }
+    return queries
+  }
 }

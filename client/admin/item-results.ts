@@ -15,7 +15,7 @@ import {
 import { checkList } from '../base/options.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import { type Query, retryAtLeaders } from '../partitions/leader-queue.ts'
+import { type AttemptOptions, type Query, retryAtLeaders } from '../partitions/leader-queue.ts'
 
 export interface ItemResult<Item> {
   readonly item: Item
@@ -115,11 +115,12 @@ export async function retryFailedPartitions<Item extends TopicPartition, Row ext
   what: string,
   partitions: readonly Item[],
   request: (leader: number, items: readonly (Item & Query)[]) => Promise<readonly (Row | undefined)[]>,
+  options?: AttemptOptions<Item>,
 ): Promise<[Item, Row][]> {
   checkList(what, partitions)
   /** By partition, the leader epoch of the last attempt that has timed out. */
   const timedOut = new Map<string, number>()
-  const results = await retryAtLeaders(cluster, what, partitions, async (leader, items) => {
+  const send = async (leader: number, items: readonly (Item & Query)[]) => {
     const rows = await request(leader, items)
     return items.map((item, at) => {
       const name = partitionName(item)
@@ -130,7 +131,8 @@ export async function retryFailedPartitions<Item extends TopicPartition, Row ext
       }
       return error !== null && isTransient(error) ? error : { row: rows[at], error }
     })
-  })
+  }
+  const results = await retryAtLeaders(cluster, what, partitions, send, options)
   throwErrors(results.flatMap(({ error }) => error ?? []))
   return partitions.map((item, at) => [item, results[at]?.row as Row])
 }

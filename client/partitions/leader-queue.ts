@@ -87,6 +87,14 @@ export async function sendToLeaders<Q extends Query, Result>(
   return await Promise.all(queries.map((query) => queue.request(query).catch(asOutcome)))
 }
 
+export type Router<Item> = (cluster: Cluster, items: readonly Item[]) => Promise<(Item & Query)[]>
+
+export interface AttemptOptions<Item> {
+  readonly timeoutMs?: number | undefined
+  /** Routes the items that are left, at the start of each attempt. The default is `withRoutes`. */
+  readonly router?: Router<Item>
+}
+
 /**
  * Follows the leaders in the client's metadata until every item has a result, and returns the results in the order of
  * the items. It repeats only those that have failed with a retriable error, so `send` must be safe to repeat.
@@ -97,12 +105,12 @@ export async function retryAtLeaders<Item extends TopicPartition, Result>(
   what: string,
   items: readonly Item[],
   send: SendQueries<Item & Query, Result>,
-  timeoutMs?: number,
+  { timeoutMs, router = withRoutes }: AttemptOptions<Item> = {},
 ): Promise<Result[]> {
   const results = new Map<Item, Result>()
   const attempt = async (): Promise<void> => {
     const left = items.filter((item) => !results.has(item))
-    const outcomes = await sendToLeaders(cluster.scope, await withRoutes(cluster, left), send)
+    const outcomes = await sendToLeaders(cluster.scope, await router(cluster, left), send)
     const errors: KafkaError[] = []
     for (const [at, outcome] of outcomes.entries()) {
       if (outcome instanceof KafkaError) errors.push(outcome)

@@ -48,7 +48,7 @@ export async function listOffsets(
       'offsets',
       wanted,
       (leader, queries) => listOffsetsAtLeader(cluster, leader, queries, { isolation }),
-      timeoutMs,
+      { timeoutMs },
     )
     for (const [at, one] of offsets.entries()) if (one.offset >= 0) found[(wanted[at] as Lookup).index] = one
   }
