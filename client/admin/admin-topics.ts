@@ -328,12 +328,11 @@ export async function deleteRecords(
   checkList('deleteRecords', wanted)
   for (const item of wanted) {
     checkOptions('deleteRecords', item, ['topic', 'partition', 'before'])
-    // Kafka's own clients use -1 for the end.
-    if (item.before !== 'end' && item.before !== -1) checkWholeNumber('before', item.before)
+    // In the protocol -1 means the end, but a caller may be passing on an offset that was unknown.
+    if (item.before !== 'end') checkWholeNumber('before', item.before)
   }
   // Of several bounds for a partition the largest includes the others.
-  const bound = ({ before }: RecordsToDelete): number =>
-    before === 'end' || before === -1 ? Infinity : before
+  const bound = ({ before }: RecordsToDelete): number => (before === 'end' ? Infinity : before)
   const largest = distinctPartitions([...wanted].sort((a, b) => bound(a) - bound(b)))
   const rows = await retryFailedPartitions(
     cluster,

@@ -171,7 +171,7 @@ export class Admin {
     return this.#run('createPartitions', (cluster) => topics.createPartitions(cluster, topic, count, options))
   }
 
-  /** Advances the log start offset of partitions. */
+  /** Advances log start offsets. Each item has `topic`, `partition` and `before`, which is an offset or 'end'. */
   deleteRecords(list: readonly topics.RecordsToDelete[]): Promise<topics.DeletedRecords[]> {
     return this.#run('deleteRecords', (cluster) => topics.deleteRecords(cluster, list))
   }

@@ -20,6 +20,7 @@ import {
   type ResultOf,
   request,
 } from './admin-requests.ts'
+import { specialOffsets } from './constants.ts'
 import { check, expectSuccess, protocolError, rethrow, toKafkaJSError } from './error-mapping.ts'
 import {
   type FailedDeletion,
@@ -199,7 +200,9 @@ export async function deleteTopicRecords(
   const failures: FailedDeletion[] = []
   // One call for each partition tells which of them has failed. Their requests are pipelined.
   const deletions = parsed.map(({ partition, offset, before }) =>
-    deleteRecords(cluster, [{ topic, partition, before }]).catch((error: unknown) => {
+    deleteRecords(cluster, [
+      { topic, partition, before: before === specialOffsets.LATEST_OFFSET ? 'end' : before },
+    ]).catch((error: unknown) => {
       failures.push({ partition, offset, error: toKafkaJSError(error) as KafkaJSError })
     }),
   )

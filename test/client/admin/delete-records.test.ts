@@ -34,16 +34,14 @@ for (const isRefreshed of [false, true]) {
   )
 }
 
-t.test('-1 means the end, also beside another bound', (t) =>
+t.test('the offset -1, which other calls return for an unknown one, deletes nothing', (t) =>
   SimulatedCluster.run({ brokers: 1 }, async (cluster) => {
     await cluster.start()
     await createOrders(cluster)
-    const deleted = await cluster.withClient((client) =>
-      client.admin().deleteRecords([-1, 2].map((before) => ({ ...orders, before }))),
+    await t.rejects(
+      cluster.withClient((client) => client.admin().deleteRecords([{ ...orders, before: -1 }])),
+      { name: 'InvalidArgument', message: /before must be a whole number from 0/ },
     )
-    t.strictSame(
-      deleted.map(({ lowWatermark }) => lowWatermark),
-      [3, 3],
-    )
+    t.equal((await cluster.consume('orders')).length, 3)
   }),
 )
