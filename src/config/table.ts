@@ -459,7 +459,8 @@ export const table = {
   ),
   'controlled.shutdown.timeout.ms': int(
     8000,
-    'How long a stopping broker waits until its partitions have other leaders and its requests are complete, in ms.',
+    'How long a stopping broker waits until its partitions have other leaders and its requests are complete, in ms. ' +
+      'The process ends at the latest after 1.25 times as long, or after 10 s if that is longer.',
     { min: 0 },
   ),
   'lograft.loop.stall.warn.ms': int(

@@ -6,10 +6,12 @@
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { createConnection } from 'node:net'
 import t, { type Test } from 'tap'
 import { errorName } from '../../src/base/error-codes.ts'
 import { NodeNet } from '../../src/io/node-net.ts'
 import { CreateTopics } from '../../src/protocol/apis/create-topics.ts'
+import { Fetch } from '../../src/protocol/apis/fetch.ts'
 import { JoinGroup } from '../../src/protocol/apis/join-group.ts'
 import { OffsetCommit } from '../../src/protocol/apis/offset-commit.ts'
 import { Client, frameOf } from '../server/fixture.ts'
@@ -87,6 +89,22 @@ t.test('a client that reads nothing delays a stop for the grace period at most',
   t.equal(isStopped, false)
   await node.clock.advance(1)
   await stopped
+})
+
+t.test('the process outlives a shutdown timeout that was raised above 10 s', async (t) => {
+  const broker = await startBroker(t, { 'controlled.shutdown.timeout.ms': 11_000 })
+  const client = await connect(broker)
+  await client.createTopic('orders')
+  for (let i = 0; i < 20; i++) await client.produce('orders', ['x'.repeat(900_000)])
+  // A response that exceeds the kernel's buffers, and that nobody reads, holds the stop for the whole timeout.
+  const stuck = createConnection(Number(broker.bootstrap.split(':')[1]), '127.0.0.1').on('error', () => {})
+  t.teardown(() => stuck.destroy())
+  const topics = [
+    { topic: 'orders', partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 2 ** 25 }] },
+  ]
+  stuck.write(frameOf(Fetch, 4, { maxWaitMs: 0, minBytes: 1, maxBytes: 2 ** 25, topics } as never))
+  await once(stuck, 'readable')
+  t.equal(await broker.stop(), 0)
 })
 
 t.test('stop may be called several times', async (t) => {

@@ -59,7 +59,8 @@ export async function runDev(flags: DevFlags, version: string): Promise<void> {
     const ending = await ended
     if (ending.kind === 'failed') throw new CommandError(traceLines(ending.reason))
     // Data that is about to be deleted needs no clean stop.
-    const problems = flags.dataDir === undefined ? [] : await cluster.stop(stopWithinMs - 500)
+    const problems =
+      flags.dataDir === undefined ? [] : await cluster.stop(stopWithinMs(common.settings) - 500)
     // Problems are ignored if startup was interrupted. A signal such as Ctrl-C reaches the whole process group, and
     // kills any broker that is still loading. No data is lost in that case.
     if (problems.length > 0 && brokers !== null) throw new CommandError(problems)

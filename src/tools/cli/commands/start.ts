@@ -55,12 +55,13 @@ async function runBroker(
   await printReady([{ ...broker, notices }], options.dataDir, context)
   running = broker
   const failure = await Promise.race([stopped, broker.retired, broker.failed])
+  const limitMs = stopWithinMs(options.settings)
   const deadline = setTimeout(() => {
     printMessage(
-      `lograft: exited because the shutdown took longer than ${stopWithinMs / 1000} s; the next start recovers the data`,
+      `lograft: exited because the shutdown took longer than ${limitMs / 1000} s; the next start recovers the data`,
     )
     process.exit(exitCodes.failed)
-  }, stopWithinMs - 500)
+  }, limitMs - 500)
   if (failure !== undefined) {
     await Promise.allSettled([broker.stop()])
     printMessage(`lograft: stopped, because ${failure}`)

@@ -65,7 +65,8 @@ export function addStart(root: Command, version: string, { onStarted }: Hooks): 
 Settings come from --config, then from the environment (LOGRAFT_LOG_SEGMENT_BYTES sets
 log.segment.bytes), then from KAFKA_* variables with --kafka-env or LOGRAFT_KAFKA_ENV=true, then
 from --set. Later ones take precedence. LOGRAFT_LOG_LEVEL is debug, info, warn or error. SIGTERM,
-SIGINT and SIGHUP stop the broker within 10 seconds. A second signal ends it immediately.
+SIGINT and SIGHUP stop the broker within 10 seconds, unless controlled.shutdown.timeout.ms is raised.
+A second signal ends it immediately.
 
 --host, --port and --advertised override the primary listener: the first PLAINTEXT one, or else the
 first. --host also applies to listeners with an empty host, and to the ports for brokers and HTTP.

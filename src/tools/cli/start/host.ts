@@ -88,7 +88,7 @@ export async function runHost(given: BrokerOptions, context: StartContext): Prom
   const ready = await Promise.race([supervisor.ready, ended.then(() => null)])
   if (ready !== null) await printReady(ready, options.dataDir, context)
   const ending = await ended
-  const problems = await supervisor.stop(stopWithinMs - 500)
+  const problems = await supervisor.stop(stopWithinMs(settings) - 500)
   await log.open()
   if (ending.kind === 'failed')
     throw new CommandError(traceLines(ending.reason), ending.isPermanent ? permanentCode : exitCodes.failed)

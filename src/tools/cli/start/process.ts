@@ -1,4 +1,6 @@
 /** How `lograft start` behaves as a process, with one broker or several: its signals, and what it prints. */
+import { timerDelayMsMax } from '../../../base/timer-delay.ts'
+import type { Settings } from '../../../config/settings.ts'
 import type { Figures, RunningListener } from '../../../main.ts'
 import type { StartedBroker } from '../../supervisor/messages.ts'
 import type { BrokerLog } from '../broker-log.ts'
@@ -16,8 +18,15 @@ export interface StartContext {
   readonly permanentCode: number
 }
 
-/** The deadline for a shutdown. The help text promises it, and service managers rely on it. */
-export const stopWithinMs = 10_000
+/**
+ * The deadline for a shutdown. The help text promises 10 s by default, and service managers rely on that. It leaves time
+ * to close the logs after the transfers and requests have used up their timeout.
+ */
+export function stopWithinMs(settings: Settings): number {
+  const neededMs = Math.ceil(1.25 * settings.get('controlled.shutdown.timeout.ms'))
+  return Math.min(Math.max(10_000, neededMs), timerDelayMsMax)
+}
+
 /** SIGHUP is a closed terminal, and SIGBREAK is Ctrl-Break on Windows. */
 export const stopSignals = ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGBREAK'] as const
 

@@ -66,7 +66,8 @@ const supervisor = new IpcChannel<SupervisorCalls<BrokerLaunch>, BrokerCalls>(pr
 
 async function run({ options, brokers, isOfHost, logLevel }: BrokerLaunch): Promise<BrokerEnding> {
   const log = new BrokerLog(logLevel, { node: options.nodeId })
-  const opening = openBroker({ ...options, settings: Settings.from(options.settings) }, log, {
+  const settings = Settings.from(options.settings)
+  const opening = openBroker({ ...options, settings }, log, {
     brokers,
     host: isOfHost
       ? { readiness: () => hostReadiness, scrape: () => supervisor.call('scrapeHost') }
@@ -92,7 +93,7 @@ async function run({ options, brokers, isOfHost, logLevel }: BrokerLaunch): Prom
     }),
   ])
   // Keep the process from hanging on a failed disk. The supervisor's deadline covers only the stop of the whole host.
-  setTimeout(() => process.exit(exitCodes.failed), stopWithinMs)
+  setTimeout(() => process.exit(exitCodes.failed), stopWithinMs(settings))
   await (ending.kind === 'failed' ? Promise.allSettled([broker.stop()]) : broker.stop())
   return ending
 }
