@@ -121,7 +121,7 @@ export class Scene {
       throw new Error('no record waits for disk space')
   }
 
-  deleteRecords(offset: number) {
+  deleteRecords(offset: number | 'end') {
     return this.cluster.withClient((client) =>
       client.admin().deleteRecords([{ topic: 'orders', partition: 0, before: offset }]),
     )

@@ -146,7 +146,7 @@ t.test('a ready leader names its end while a record waits for disk space', (t) =
 const remedies: Record<string, (scene: Scene) => Promise<unknown>> = {
   'retention.ms': (scene) => configure(scene, { 'retention.ms': '1000' }),
   'retention.bytes': (scene) => configure(scene, { 'retention.bytes': '50000' }),
-  'a deletion of all records': (scene) => scene.deleteRecords(-1),
+  'a deletion of all records': (scene) => scene.deleteRecords('end'),
 }
 
 for (const [name, remedy] of Object.entries(remedies)) {
