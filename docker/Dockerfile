@@ -40,6 +40,6 @@ VOLUME /data
 # Kafka clients, other brokers, and HTTP. The second opens only with a secret, certificates or lograft.peer.allow.anonymous.
 EXPOSE 9092 9093 8081
 HEALTHCHECK --interval=10s --timeout=10s --start-period=5m --retries=3 CMD ["node", "docker/healthcheck.js"]
-# Arguments are flags of `lograft start`. The broker or its supervisor is process 1, and exits within 10 s of SIGTERM.
+# Arguments are flags of `lograft start`. The broker or its supervisor is process 1, and by default exits within 10 s of SIGTERM.
 ENTRYPOINT ["node", "docker/entrypoint.js"]
 CMD []
