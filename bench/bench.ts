@@ -136,6 +136,6 @@ function findProblem(): string | undefined {
   if (flags.node !== undefined && !existsSync(flags.node))
     return `--node takes a path, and ${flags.node} does not exist`
   if (build !== undefined && !existsSync(executableIn(build)))
-    return `${executableIn(build)} does not exist: run \`npm ci && npm run build:product\` in ${build}`
+    return `${executableIn(build)} does not exist: run \`npm ci && npm run build\` in ${build}`
   return undefined
 }

@@ -15,7 +15,7 @@ export interface Build extends Contestant {
 
 export const otherBuild = 'other build'
 
-const thisCheckout = fileURLToPath(new URL('../..', import.meta.url))
+const thisCheckout = fileURLToPath(new URL('..', import.meta.url))
 /** By checkout. A copy serves all runs, so that it keeps its code cache. */
 const copies = new Map<string, string>()
 

@@ -12,9 +12,5 @@ export const librdkafkaSkip = !existsSync(python) && notInstalled('confluent-kaf
 /** @param script a path below bench @throws when the library is not installed */
 export function startLibrdkafka(script: string, args: readonly string[]): LineProgram {
   if (librdkafkaSkip !== false) throw new Error(librdkafkaSkip)
-  return new LineProgram(python, [
-    '-u',
-    fileURLToPath(new URL(`../../bench/${script}`, import.meta.url)),
-    ...args,
-  ])
+  return new LineProgram(python, ['-u', fileURLToPath(new URL(`./${script}`, import.meta.url)), ...args])
 }

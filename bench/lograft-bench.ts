@@ -1,10 +1,11 @@
 /** Runs `lograft bench` of this checkout, which generates the load for all contestants. */
-import { fileURLToPath } from 'node:url'
+
 import type { Throughput } from '../src/tools/cli/bench/meter.ts'
 import type { WorkloadOutcome } from '../src/tools/cli/bench/workloads.ts'
+import { bundledExecutable } from '../test/support/build.ts'
 import { nextLine, spawnServer } from '../test/support/processes.ts'
 
-export const executable = fileURLToPath(new URL('../bundle/cli/lograft.js', import.meta.url))
+export const executable = bundledExecutable()
 
 export interface BenchCommand {
   readonly mode: 'produce' | 'consume' | 'end-to-end'

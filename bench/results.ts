@@ -46,7 +46,7 @@ export function originOf(runs: readonly Run[]): string {
 export const setupOf = (runs: readonly Run[]): string =>
   `${originOf(runs)}, Node ${[...new Set(runs.map(({ node }) => node))].join(' and ')}`
 
-const fileOf = (benchmark: string) => new URL(`../../bench/results/${benchmark}.json`, import.meta.url)
+const fileOf = (benchmark: string) => new URL(`./results/${benchmark}.json`, import.meta.url)
 
 export function readResults(benchmark: string): Results {
   return existsSync(fileOf(benchmark)) ? (JSON.parse(readFileSync(fileOf(benchmark), 'utf8')) as Results) : {}

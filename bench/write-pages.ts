@@ -3,6 +3,6 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { pages, withTables } from './pages.ts'
 
 for (const page of pages) {
-  const file = new URL(`../../${page}`, import.meta.url)
+  const file = new URL(`../${page}`, import.meta.url)
   writeFileSync(file, withTables(page, readFileSync(file, 'utf8')))
 }

@@ -10,7 +10,7 @@ COPY tsconfig.json ./
 COPY scripts scripts
 COPY src src
 COPY client client
-RUN npm run build:product
+RUN node scripts/bundle.ts
 # Nobody can add a package to a running container, so the optional provider of AWS roles becomes a dependency.
 RUN roles=@aws-sdk/credential-provider-node \
   && npm pkg set "dependencies.$roles=*" \

@@ -1,15 +1,15 @@
 /**
- * Writes build/bundle from the compiled sources: the command, the package's entry points, the programs of worker
+ * Writes build/bundle and build/kafkajs. The bundle has the command, the package's entry points, the programs of worker
  * threads and the console. A bundle starts faster than a thousand modules.
  */
-import { writeFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
-import { basename } from 'node:path'
+import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build, type Plugin } from 'esbuild'
+import { bundleConsole } from './console.ts'
 import { directImports } from './direct-imports.ts'
 import { licensesOf } from './licenses.ts'
-import { forNode, root } from './packages.ts'
+import { buildStamp, forNode, root, write } from './packages.ts'
 
 /** Each lies one directory below the bundle, as the chunks do, so that relative paths mean the same in all of them. */
 const entryPoints = {
@@ -31,10 +31,10 @@ const threadPrograms = [
   'records/validation-thread',
   'remote/stores/directory-thread',
   'remote/stores/s3/md5-thread',
-  'services/registry/schema-thread',
+  'registry/schema-thread',
   'tools/cli/bench/sleeper-thread',
   'tools/cli/start/host-broker',
-  'services/http/records/worker/record-thread',
+  'http/records/worker/record-thread',
 ]
 
 /** Leaves out the other commands, which `lograft start` never loads. */
@@ -42,7 +42,7 @@ const onlyStart: Plugin = {
   name: 'only-start',
   setup: (bundler) =>
     bundler.onLoad({ filter: /[\\/]src[\\/]tools[\\/]cli[\\/]commands[\\/]/ }, ({ path }) =>
-      basename(path) === 'start.js' ? undefined : { contents: '', loader: 'empty' },
+      basename(path) === 'start.ts' ? undefined : { contents: '', loader: 'empty' },
     ),
 }
 
@@ -55,25 +55,18 @@ const inlinePackages: Plugin = {
     })),
 }
 
-await rm(new URL('../bundle', import.meta.url), { recursive: true, force: true })
-const [webConsole, entries] = await Promise.all([
-  build({
-    absWorkingDir: root,
-    entryPoints: ['app.tsx', 'index.html', 'style.css'].map((name) => `src/services/console/${name}`),
-    outdir: 'build/bundle/console',
-    loader: { '.html': 'copy', '.woff2': 'file' },
-    bundle: true,
-    minify: true,
-    format: 'esm',
-    target: 'es2022',
-    metafile: true,
-    logLevel: 'warning',
-  }),
+const startedMs = Date.now()
+const output = join(root, 'build/bundle')
+await rm(buildStamp, { force: true })
+await rm(output, { recursive: true, force: true })
+const webConsole = bundleConsole()
+for (const [name, content] of webConsole.files) write(join(output, 'console', name), content)
+const [entries] = await Promise.all([
   build({
     ...forNode,
     entryPoints: [
-      ...Object.entries(entryPoints).map(([out, source]) => ({ in: `build/${source}.js`, out })),
-      ...threadPrograms.map((path) => ({ in: `build/src/${path}.js`, out: path })),
+      ...Object.entries(entryPoints).map(([out, source]) => ({ in: `${source}.ts`, out })),
+      ...threadPrograms.map((path) => ({ in: `src/${path}.ts`, out: path })),
     ],
     outdir: 'build/bundle',
     chunkNames: 'chunks/[name]-[hash]',
@@ -85,7 +78,7 @@ const [webConsole, entries] = await Promise.all([
   // The script of `lograft start`: the whole broker as one function, in the form that src/io/code-cache.ts loads.
   build({
     ...forNode,
-    entryPoints: ['build/src/tools/cli/program.js'],
+    entryPoints: ['src/tools/cli/program.ts'],
     outfile: 'build/bundle/chunks/start-script.js',
     plugins: [onlyStart, inlinePackages, directImports],
     format: 'cjs',
@@ -98,6 +91,8 @@ const [webConsole, entries] = await Promise.all([
     banner: { js: '(function (module, require, importMetaUrl) { "use strict";' },
     footer: { js: '})' },
   }),
+  import('./kafkajs-package.ts'),
 ])
 const licenses = [webConsole, entries].map(({ metafile }) => licensesOf(metafile, root))
-writeFileSync(new URL('../bundle/LICENSES.txt', import.meta.url), licenses.join('\n---\n\n'))
+write(join(output, 'LICENSES.txt'), licenses.join('\n---\n\n'))
+write(buildStamp, `${startedMs}`)

@@ -18,7 +18,7 @@ const entryPoints = Object.entries(lograft.exports).flatMap(([path, entry]) => {
   const bundled = `./build/bundle/${file}`
   return {
     path: path.replace('./client', '.'),
-    compiled: entry.types.default.replace('commonjs/types/', '').replace(/\.d\.ts$/, '.js'),
+    source: entry.types.default.replace('build/commonjs/types/', '').replace(/\.d\.ts$/, '.ts'),
     conditions: {
       types: entry.types,
       'module-sync': bundled,
@@ -57,7 +57,7 @@ const manifest = {
 
 const { outputFiles } = await build({
   ...forNode,
-  entryPoints: entryPoints.map(({ compiled }) => compiled),
+  entryPoints: entryPoints.map(({ source }) => source),
   // All files share one directory, because the client looks for the compression thread next to its own file.
   entryNames: '[name]',
   // The files are built for the checkout and written to the package, so that their maps name paths inside it.
@@ -68,4 +68,4 @@ const { outputFiles } = await build({
 })
 createPackage(output, manifest, { 'docs/client-package.md': 'README.md' })
 for (const { path, contents } of outputFiles) write(join(output, relative(root, path)), contents)
-execFileSync(process.execPath, [join(root, 'build/scripts/commonjs.js'), output], { stdio: 'inherit' })
+execFileSync(process.execPath, [join(root, 'scripts/commonjs.ts'), output], { stdio: 'inherit' })

@@ -6,12 +6,12 @@
 import { readFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { basename, dirname, join, relative } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
-import { manifestOf, write } from './packages.ts'
+import { root as checkout, manifestOf, write } from './packages.ts'
 
-const compiled = fileURLToPath(new URL('../', import.meta.url))
-const root = process.argv[2] ?? dirname(compiled)
+/** `tsc -b` writes the declarations here. */
+const declared = join(checkout, 'build/types')
+const root = process.argv[2] ?? checkout
 const bundle = join(root, 'build/bundle')
 const output = join(root, 'build/commonjs')
 const types = join(output, 'types')
@@ -69,10 +69,10 @@ await Promise.all(modules.map(convert))
 
 // Both module systems share the declarations.
 const declarations = entryPoints.map((entry) =>
-  join(compiled, relative(types, join(root, entry.types.default))),
+  join(declared, relative(types, join(root, entry.types.default))),
 )
 for (const file of withImports(declarations)) {
-  write(join(types, relative(compiled, file)), withPublicMembers(readFileSync(file, 'utf8')))
+  write(join(types, relative(declared, file)), withPublicMembers(readFileSync(file, 'utf8')))
 }
 for (const entry of entryPoints) {
   const name = basename(entry.types.default, '.d.ts')

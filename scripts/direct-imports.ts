@@ -7,15 +7,16 @@ import { readFileSync } from 'node:fs'
 import { posix } from 'node:path'
 import type { Plugin } from 'esbuild'
 
-/** The compiler writes each import and each export on one line. */
-const boundaryImport = /^import \{(.*)\} from ["'](.*\/client)\/(client|internal)\.js["'];$/gm
-const reExport = /^export \{(.*)\} from ["'](.*)["'];$/gm
+const boundaryImport = /^import \{([^}]*)\} from '(.*\/client)\/(client|internal)\.ts'$/gm
+const reExport = /^export \{([^}]*)\} from '(.*)'$/gm
 
-const namesIn = (list: string): string[] => list.split(',').flatMap((name) => name.trim() || [])
+/** Leaves out the names of types. */
+const namesIn = (list: string): string[] =>
+  list.split(',').flatMap((name) => name.trim().replace(/^type .*/, '') || [])
 
 /** The module of each name that `boundary` re-exports, relative to the client's directory. */
 function originsOf(boundary: string): Map<string, string> {
-  const code = readFileSync(new URL(`../client/${boundary}.js`, import.meta.url), 'utf8')
+  const code = readFileSync(new URL(`../client/${boundary}.ts`, import.meta.url), 'utf8')
   return new Map(
     [...code.matchAll(reExport)].flatMap(([, list = '', path = '']) =>
       namesIn(list).map((name) => [name, path] as const),
@@ -25,22 +26,25 @@ function originsOf(boundary: string): Map<string, string> {
 
 const origins = new Map([...originsOf('client'), ...originsOf('internal')])
 
-/** The result has the same lines, so that the compiler's source map still applies. */
+/** The result has the same lines, so that the source map applies to the file. */
 function withDirectImports(code: string): string {
-  return code.replace(boundaryImport, (_, list: string, directory: string, boundary: string) =>
-    namesIn(list)
-      .map((name) => {
-        const origin = origins.get(name.replace(/ as .*/, '')) ?? `${boundary}.js`
-        return `import { ${name} } from '${posix.join(directory, origin)}';`
-      })
-      .join(' '),
+  return code.replace(
+    boundaryImport,
+    (statement, list: string, directory: string, boundary: string) =>
+      namesIn(list)
+        .map((name) => {
+          const origin = origins.get(name.replace(/ as .*/, '')) ?? `${boundary}.ts`
+          return `import { ${name} } from '${posix.join(directory, origin)}';`
+        })
+        .join(' ') + statement.replace(/[^\n]/g, ''),
   )
 }
 
 export const directImports: Plugin = {
   name: 'direct-imports',
   setup: (bundler) =>
-    bundler.onLoad({ filter: /[\\/]build[\\/]src[\\/].*\.js$/ }, ({ path }) => ({
+    bundler.onLoad({ filter: /[\\/]src[\\/].*\.ts$/ }, ({ path }) => ({
       contents: withDirectImports(readFileSync(path, 'utf8')),
+      loader: 'ts',
     })),
 }

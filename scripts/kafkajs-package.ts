@@ -111,7 +111,7 @@ function writeModule(path: string, exports: string | readonly string[]): void {
 const selfContained: Plugin = {
   name: 'self-contained',
   setup(bundler) {
-    bundler.onLoad({ filter: /base[/\\]native\.js$/ }, () => ({
+    bundler.onLoad({ filter: /base[/\\]native\.ts$/ }, () => ({
       contents: 'export const loadNative = () => null, runtimeRequire = null',
     }))
   },
@@ -125,8 +125,8 @@ createPackage(output, manifest, {
 await build({
   ...forNode,
   entryPoints: {
-    adapter: 'build/client/kafkajs/adapter.js',
-    'compression-thread': 'build/client/base/compression-thread.js',
+    adapter: 'client/kafkajs/adapter.ts',
+    'compression-thread': 'client/base/compression-thread.ts',
   },
   outdir: join(output, 'lib'),
   format: 'cjs',

@@ -1,7 +1,6 @@
 /** What the builds of lograft, lograft-client and lograft-kafkajs share. */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import type { BuildOptions } from 'esbuild'
 
 export interface EntryPoint {
@@ -18,7 +17,10 @@ interface Manifest {
   readonly peerDependencies: Readonly<Record<string, string>>
 }
 
-export const root = fileURLToPath(new URL('../../', import.meta.url))
+export const root = dirname(import.meta.dirname)
+
+/** Holds the time at which the last complete build began, by which tests recognize a stale bundle. */
+export const buildStamp = join(root, 'build/bundled-at')
 
 export const forNode = {
   absWorkingDir: root,

@@ -18,9 +18,12 @@ import type { Voter } from './broker/storage/identity.ts'
 import { checkListener } from './config/exposure.ts'
 import { type ClientListener, clientListeners, type Listener, primaryOf } from './config/listeners.ts'
 import type { Settings } from './config/settings.ts'
+import { type ClientRuntime, Gateway } from './gateway/gateway.ts'
 import type { ApiHandler } from './handlers/handler.ts'
 import { partitionState } from './handlers/partition-state.ts'
 import { BrokerTopics } from './handlers/topic-directory.ts'
+import type { HttpContext } from './http/context.ts'
+import type { HttpPort, ListenHttp } from './http/http-port.ts'
 import { DeadlineDisk } from './io/deadline-disk.ts'
 import { DurationHistogram } from './io/duration-histogram.ts'
 import { EventCounter } from './io/event-counter.ts'
@@ -38,6 +41,7 @@ import { Workers } from './io/workers.ts'
 import type { Net, World } from './io/world.ts'
 import { PageCache } from './log/read/page-cache.ts'
 import { IndexCache } from './log/segment/index-cache.ts'
+import { SharedSchemaStore } from './registry/shared-store.ts'
 import { Diverged } from './replica/diverged.ts'
 import { BrokerAuthentication } from './security/authentication/broker-authentication.ts'
 import { ConfiguredUsers } from './security/authentication/configured-users.ts'
@@ -54,10 +58,6 @@ import { ConfiguredPeerPort } from './server/peer-port.ts'
 import { serverLoad } from './server/request-metrics.ts'
 import { Server } from './server/server.ts'
 import { Spool } from './server/spool.ts'
-import { type ClientRuntime, Gateway } from './services/gateway/gateway.ts'
-import type { HttpContext } from './services/http/context.ts'
-import type { HttpPort, ListenHttp } from './services/http/http-port.ts'
-import { SharedSchemaStore } from './services/registry/shared-store.ts'
 
 export type { Figures } from './broker/figures.ts'
 export type { Voter } from './broker/storage/identity.ts'
@@ -329,7 +329,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
     },
     logMemory: { ringBytes, pageCache, producers, indexes },
     schemas,
-    recompressionThread: world.threads?.create('records/recompression-thread.js', 'lograft-compression'),
+    recompressionThread: world.threads?.create('records/recompression-thread.ts', 'lograft-compression'),
     validationThreads: options.world === undefined ? validationThreads({ cores, memoryBytes }, onEvent) : [],
     voters: options.voters ?? [],
     join: options.join ?? [],
@@ -515,7 +515,7 @@ async function start(options: StartOptions, events: EventCounter): Promise<Run> 
   }
 }
 
-const loadHttpPort = lazyModule(() => import('./services/http/http-port.ts'))
+const loadHttpPort = lazyModule(() => import('./http/http-port.ts'))
 
 async function openHttp(
   { http, host, settings, onEvent, embedding, listenHttp }: StartOptions,
@@ -545,8 +545,8 @@ async function openHttp(
 function lazyScraper(gateway: Gateway, context: HttpContext): () => Promise<string> {
   let scrape: (() => Promise<string>) | undefined
   return async () => {
-    const { metricsScraper } = await import('./services/http/metrics/metrics.ts')
-    const { newBrokerClient } = await import('./services/http/broker-client.ts')
+    const { metricsScraper } = await import('./http/metrics/metrics.ts')
+    const { newBrokerClient } = await import('./http/broker-client.ts')
     scrape ??= metricsScraper(context, newBrokerClient(gateway, context))
     return await scrape()
   }

@@ -3,16 +3,15 @@
  * To change the architecture, change these tables, and say why in docs/internals/architecture.md.
  */
 import { readFileSync } from 'node:fs'
-import { dirname, join, posix, resolve } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { dirname, join, posix } from 'node:path'
 import t from 'tap'
 import { eventCatalog } from '../src/base/event-catalog.ts'
 import { pathsBelow } from './support/checkout-files.ts'
 
-const root = resolve(dirname(fileURLToPath(import.meta.url)), '../..')
+const root = dirname(import.meta.dirname)
 
 /** These directories of src only group others. */
-const groups = ['security', 'services', 'tools', 'testkit']
+const groups = ['security', 'tools', 'testkit']
 
 /** From the bottom up. A directory imports only from itself and from earlier layers. */
 const layers: readonly (readonly string[])[] = [
@@ -27,12 +26,12 @@ const layers: readonly (readonly string[])[] = [
   ['src/server'],
   // The layers from here on reach a running broker's partitions as a client does.
   ['client'],
-  ['src/services/gateway', 'src/tools/backup'],
-  ['src/services/registry'],
-  ['src/services/notation', 'src/tools/migrate'],
+  ['src/gateway', 'src/tools/backup'],
+  ['src/registry'],
+  ['src/notation', 'src/tools/migrate'],
   ['src/operations'],
-  ['src/services/http'],
-  ['src/main.ts', 'src/services/console'],
+  ['src/http'],
+  ['src/main.ts', 'src/console'],
   ['src/tools/supervisor', 'src/testkit/world'],
   ['src/testkit/embedded'],
   ['src/testkit/simulate', 'src/tools/cli'],
@@ -42,8 +41,8 @@ const layers: readonly (readonly string[])[] = [
 const bundled: { readonly [directory: string]: RegExp } = {
   client:
     /^src\/(base|protocol|records|planner|formats)\/|^src\/io\/(address-race|runtime|serve-thread|worker-thread)\.ts/,
-  'src/services/console':
-    /^src\/(base|services\/http\/operations)\/|^src\/protocol\/schemas-topic\.ts|^src\/operations\/(retention\/holds|trim\/obstacle)\.ts/,
+  'src/console':
+    /^src\/(base|http\/routes)\/|^src\/protocol\/schemas-topic\.ts|^src\/operations\/(retention\/holds|trim\/obstacle)\.ts/,
 }
 
 /** No clock, no timer, no chance, no I/O, no promise: what these directories do depends on their arguments alone. */
@@ -61,7 +60,7 @@ const pure = [
 const nativeAllowed: { readonly [file: string]: readonly string[] } = {
   'src/security/authentication/hashing.ts': ['node:crypto'],
   'src/operations/dead-letters/selection.ts': ['node:crypto'],
-  'src/services/notation/render-record.ts': ['node:buffer', 'node:string_decoder', 'node:util'],
+  'src/notation/render-record.ts': ['node:buffer', 'node:string_decoder', 'node:util'],
   'src/tools/backup/format/documents.ts': ['node:crypto'],
   'src/tools/migrate/schemas.ts': ['node:util'],
   'src/tools/migrate/records/legacy-messages.ts': ['node:zlib'],
@@ -84,9 +83,9 @@ const nativeAllowed: { readonly [file: string]: readonly string[] } = {
 /** Where the process, the clock and the files of Node may be touched by name. */
 const worldly = [
   // HTTP is built on node:http. In a simulation, src/testkit/simulate replaces the globals that it uses.
-  'src/services/http',
-  'src/services/registry',
-  'src/services/console',
+  'src/http',
+  'src/registry',
+  'src/console',
   'src/io',
   'src/security/tls',
   // S3 is built on node:http, and takes its credentials from the environment. A simulation has its own store.
@@ -193,8 +192,7 @@ t.test(
   'the command line imports neither the HTTP service nor the test kit, except to run a cluster',
   async (t) => {
     const wrong = crossingsWith(
-      ({ directory, target }) =>
-        directory === 'src/tools/cli' && /^src\/(services\/http|testkit)\//.test(target),
+      ({ directory, target }) => directory === 'src/tools/cli' && /^src\/(http|testkit)\//.test(target),
     )
     t.strictSame(wrong, ['src/tools/cli/commands/run.ts imports src/testkit/embedded/embedded.ts'])
   },
@@ -288,10 +286,10 @@ const readOnlyViews = [
 ]
 
 t.test('HTTP and the registry reach a partition only through the handlers', async (t) => {
-  const entrances = ['src/services/http', 'src/services/registry', 'src/services/gateway']
+  const entrances = ['src/http', 'src/registry', 'src/gateway']
   const harmless = [
     ...entrances,
-    'src/services/notation',
+    'src/notation',
     'src/operations',
     'src/formats',
     'src/planner',
@@ -319,10 +317,10 @@ t.test('HTTP and the registry reach a partition only through the handlers', asyn
 })
 
 t.test(
-  'the declarations of HTTP operations import only TypeBox, because the console uses their types',
+  'the declarations of HTTP routes import only TypeBox, because the console uses their types',
   async (t) => {
     const imports = sources.flatMap(({ path, imports }) =>
-      path.startsWith('src/services/http/operations/') ? imports : [],
+      path.startsWith('src/http/routes/') ? imports : [],
     )
     t.strictSame(
       new Set(imports.filter((specifier) => !specifier.startsWith('./'))),
@@ -384,7 +382,7 @@ t.test('only the test kit asks whether a network is simulated', async (t) => {
 })
 
 t.test("code that may run in jest's sandbox uses isError, not instanceof Error", async (t) => {
-  const exempt = /^src\/(tools\/cli\/|services\/console\/|base\/errors\.ts)/
+  const exempt = /^src\/(tools\/cli\/|console\/|base\/errors\.ts)/
   const wrong = sources.filter(({ path, code }) => !exempt.test(path) && /instanceof Error\b/.test(code))
   t.strictSame(
     wrong.map(({ path }) => path),
@@ -395,9 +393,9 @@ t.test("code that may run in jest's sandbox uses isError, not instanceof Error",
 t.test('the command line prints only through terminal.ts, which escapes each line', async (t) => {
   const files = sources.filter(({ path }) => /^src\/tools\/(?!cli\/terminal\.ts)/.test(path))
   const matching = (pattern: RegExp) => files.filter(({ code }) => pattern.test(code)).map(({ path }) => path)
-  // It refuses an old Node, on which terminal.ts might not load.
-  const entry = 'src/tools/cli/bundle-entry.ts'
-  t.same(matching(/\bstd(out|err)\.write\b|\bconsole\.(log|error)\b/), [entry])
+  // The executables refuse an old Node, on which terminal.ts might not load.
+  const executables = ['src/tools/cli/bundle-entry.ts', 'src/tools/cli/lograft.ts']
+  t.same(matching(/\bstd(out|err)\.write\b|\bconsole\.(log|error)\b/), executables)
   t.same(matching(/\bprint(Message|Warning)?\(\s*[`'"].*\\n/), [], 'a line feed would be printed as \\x0a')
 })
 
@@ -425,7 +423,7 @@ t.test('every event of the catalog is listed once, and reported somewhere', asyn
   const literal = /(?<![=!]== |case )'([a-z][a-z.]+)'(?!:)/g
   const reported = new Set(
     sources
-      .filter(({ path }) => path.startsWith('src/') && !path.startsWith('src/services/console'))
+      .filter(({ path }) => path.startsWith('src/') && !path.startsWith('src/console'))
       .flatMap(({ text }) => [...text.matchAll(literal)].map(([, name]) => name)),
   )
   t.strictSame(
@@ -474,8 +472,7 @@ t.test('an exported name means one thing', async (t) => {
   for (const { path, code } of sources) {
     // The adapter has the names of kafkajs, both in its declarations and in its code.
     const part =
-      /^(client\/kafkajs\/types\b|client\/kafkajs\b|client\b|src\/services\/console\b)/.exec(path)?.[1] ??
-      'src'
+      /^(client\/kafkajs\/types\b|client\/kafkajs\b|client\b|src\/console\b)/.exec(path)?.[1] ?? 'src'
     const declarations = code.matchAll(
       /^export (?:abstract |async )*(?:class|interface|type|function\*?|const) (\w+)/gm,
     )

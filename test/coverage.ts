@@ -5,6 +5,7 @@
 import { spawnSync } from 'node:child_process'
 import { readFileSync, rmSync } from 'node:fs'
 import { dirname, join, relative, sep } from 'node:path'
+import { transformSync } from 'esbuild'
 import { root } from './runner/tiers.ts'
 
 const measures = ['lines', 'branches', 'functions'] as const
@@ -18,11 +19,19 @@ const { status } = spawnSync(
   process.execPath,
   [
     'node_modules/c8/bin/c8.js',
-    ...['--all', '--include=build/src/**', '--include=build/client/**', '--extension=.js', '--merge-async'],
+    ...[
+      '--all',
+      '--include=src/**',
+      '--include=client/**',
+      '--exclude=src/console/**',
+      '--extension=.ts',
+      '--merge-async',
+    ],
     ...['--reporter=json-summary', '--reporter=lcov', `--reports-dir=${reports}`],
-    ...[process.execPath, 'build/test/run.js', ...selection],
+    ...[process.execPath, 'test/run.ts', ...selection],
   ],
-  { cwd: root, stdio: 'inherit' },
+  // V8 counts less precisely in code that comes from the compile cache.
+  { cwd: root, stdio: 'inherit', env: { ...process.env, NODE_DISABLE_COMPILE_CACHE: '1' } },
 )
 
 const summary: Record<string, FileCoverage> = JSON.parse(
@@ -38,8 +47,8 @@ for (const [path, file] of Object.entries(summary)) {
 
 /** Such a file is never loaded, so c8 reports all its lines as missed. */
 function hasOnlyTypes(source: string): boolean {
-  const compiled = readFileSync(join(root, 'build', source.replace(/\.ts$/, '.js')), 'utf8')
-  return compiled.replace(/\/\*.*?\*\/|\/\/[^\n]*/gs, '').trim() === 'export {};'
+  const { code } = transformSync(readFileSync(join(root, source), 'utf8'), { loader: 'ts' })
+  return code === ''
 }
 
 function percentage(files: readonly FileCoverage[], measure: Measure): string {

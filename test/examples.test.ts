@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import t from 'tap'
 
-const root = new URL('../../', import.meta.url)
+const root = new URL('../', import.meta.url)
 const node = (...words: string[]) =>
   promisify(execFile)(process.execPath, words, { cwd: fileURLToPath(root), timeout: 120_000 })
 

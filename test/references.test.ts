@@ -1,11 +1,10 @@
 /** Documents and comments name files, sections and rules (R-07, docs/internals/consensus.md#rules): all of them must exist. */
 import { readFileSync, statSync } from 'node:fs'
-import { dirname, join, posix, resolve } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { dirname, join, posix } from 'node:path'
 import t from 'tap'
 import { namesIn, pathsBelow } from './support/checkout-files.ts'
 
-const root = resolve(dirname(fileURLToPath(import.meta.url)), '../..')
+const root = dirname(import.meta.dirname)
 const exists = (path: string): boolean => statSync(join(root, path), { throwIfNoEntry: false }) !== undefined
 
 const rootPages = namesIn(root).filter((name) => name.endsWith('.md'))

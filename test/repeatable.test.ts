@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { pathsBelow } from './support/checkout-files.ts'
 
-const root = new URL('../../test/', import.meta.url)
+const root = new URL('./', import.meta.url)
 const sources = pathsBelow(root)
   .filter((path) => path.endsWith('.ts'))
   .map((path) => ({ path, text: readFileSync(new URL(path, root), 'utf8') }))

@@ -1,4 +1,4 @@
-/** Runs compiled tests and reports them. tap's own reporters redraw the screen, which makes a CI log unreadable, or print every assertion. */
+/** Runs tests and reports them. tap's own reporters redraw the screen, which makes a CI log unreadable, or print every assertion. */
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { Argument, Command, InvalidArgumentError, Option } from 'commander'
@@ -10,6 +10,7 @@ import { resultsOf, type SkipPolicy, skipPolicies, type UnitResult } from './run
 import { killTestProcesses, runBatch } from './runner/test-process.ts'
 import { findTests, root, type Tier, tiers } from './runner/tiers.ts'
 import { batchesOf, type Unit, unitsOf } from './runner/units.ts'
+import { bundledExecutable } from './support/build.ts'
 
 interface Options {
   readonly tier?: readonly Tier[]
@@ -37,7 +38,7 @@ function tierList(text: string): Tier[] {
   })
 }
 
-const command: Command = new Command('node build/test/run.js')
+const command: Command = new Command('node test/run.ts')
   .addArgument(new Argument('[paths...]', 'test files and directories, such as test/log (default: all)'))
   .option('--tier <tiers>', `run only these tiers, separated by commas: ${tiers.join(', ')}`, tierList)
   .addOption(
@@ -112,7 +113,7 @@ async function runOnce(units: Unit[]): Promise<boolean> {
 }
 
 async function resume(units: readonly Unit[]): Promise<boolean> {
-  const fingerprint = new Fingerprint(root, environment)
+  const fingerprint = new Fingerprint(root, process.env)
   const journal = new Journal(join(root, `build/test-results/${fingerprint.id}.jsonl`))
   // An interrupted run prints its status too.
   process.once('exit', () => print(statusLines(units, journal, options.verbose ?? false).join('\n')))
@@ -133,5 +134,12 @@ async function resume(units: readonly Unit[]): Promise<boolean> {
 if (options.record) environment.LOGRAFT_RECORD = '1'
 process.once('exit', killTestProcesses)
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(1))
-const hasPassed = await (options.resume || options.status ? resume : runOnce)(selectedUnits())
+const units = selectedUnits()
+// The slower tiers start their processes from the bundle, so that what users get is tested.
+if (units.some(({ file }) => file.tier !== 'fast')) {
+  const executable = bundledExecutable()
+  environment.LOGRAFT_EXECUTABLE ??= executable
+  environment.LOGRAFT_TEST_BUILT = '1'
+}
+const hasPassed = await (options.resume || options.status ? resume : runOnce)(units)
 process.exitCode = hasPassed ? 0 : 1

@@ -9,7 +9,7 @@ import t from 'tap'
 import { freePortsAt } from './support/ports.ts'
 import { executable } from './tools/cli/executable.ts'
 
-const sections = readFileSync(new URL('../../docs/security.md', import.meta.url), 'utf8').split(/^## /m)
+const sections = readFileSync(new URL('../docs/security.md', import.meta.url), 'utf8').split(/^## /m)
 const page = sections.find((section) => section.startsWith('A secured cluster of three brokers')) ?? ''
 const [begin, end] = ['<<<', '>>>']
 

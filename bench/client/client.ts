@@ -11,7 +11,7 @@ import type { Work } from './work.ts'
 type Task = Scenario & Pick<Work, 'kind' | 'valueBytes' | 'count'>
 
 const topic = 'client'
-const worker = fileURLToPath(new URL('./worker.js', import.meta.url))
+const worker = fileURLToPath(new URL('./worker.ts', import.meta.url))
 
 export const client: Benchmark<Task> = {
   summary: 'the client compared with kafkajs and @platformatic/kafka',

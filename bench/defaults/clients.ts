@@ -29,7 +29,7 @@ export interface Load {
   close(): Promise<unknown>
 }
 
-const sourceOf = (file: string) => fileURLToPath(new URL(`../../../bench/defaults/${file}`, import.meta.url))
+const sourceOf = (file: string) => fileURLToPath(new URL(`./${file}`, import.meta.url))
 
 /** A reader of a backlog has up to two responses of 50 MB, and each of its threads a direct buffer of that size. */
 const heaps = {
@@ -41,7 +41,7 @@ const jvmFlags = ['-XX:+UseSerialGC', '-Dorg.slf4j.simpleLogger.defaultLogLevel=
 /** @throws when the client is not installed */
 function startProgram(client: Program, node: string): LineProgram {
   if (client === 'lograft')
-    return new LineProgram(node, [fileURLToPath(new URL('./node-load.js', import.meta.url))])
+    return new LineProgram(node, [fileURLToPath(new URL('./node-load.ts', import.meta.url))])
   const flags = [...heaps[client], ...jvmFlags, '-cp', kafkaClassPath()]
   return new LineProgram('java', [...flags, sourceOf('DefaultLoad.java')])
 }

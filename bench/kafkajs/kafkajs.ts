@@ -44,7 +44,7 @@ export const kafkajs: Benchmark<Task> = {
 }
 
 async function runApplication(work: Work): Promise<Sample> {
-  const args = [pathOf('./application.js'), JSON.stringify(work)]
+  const args = [pathOf('./application.ts'), JSON.stringify(work)]
   const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: 600_000 })
   return JSON.parse(stdout) as Sample
 }

@@ -38,7 +38,7 @@ const sum = (values: readonly number[]): number => values.reduce((total, value) 
 const startInstance = (product: string, { bootstrap }: Server, name: string) =>
   new LineProgram(process.execPath, [
     '--expose-gc',
-    fileURLToPath(new URL('instance.js', import.meta.url)),
+    fileURLToPath(new URL('instance.ts', import.meta.url)),
     product,
     bootstrap,
     name,

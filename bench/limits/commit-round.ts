@@ -1,7 +1,7 @@
 /**
  * Shows where a produce request spends its time in a running broker, from the timestamps of system calls:
  *
- *     node build/bench/limits/commit-round.js PID...
+ *     node bench/limits/commit-round.ts PID...
  *
  * Name one broker, or all replicas of one partition. They must have one Java or librdkafka producer on the same machine,
  * and write their write-ahead logs directly, so that one call is the durable write. It needs perf and access to the kernel's tracepoints.

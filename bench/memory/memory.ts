@@ -6,7 +6,7 @@ import { buildsOf } from '../builds.ts'
 import { inTurns } from '../turns.ts'
 import type { Turn, Workload } from './turn.ts'
 
-const turnProgram = fileURLToPath(new URL('turn.js', import.meta.url))
+const turnProgram = fileURLToPath(new URL('turn.ts', import.meta.url))
 /** On loopback the kernel would buffer whole responses. A network namespace gets the small buffers of a slow link. */
 const slowLink =
   'ip link set lo up && for kind in r w; do echo 4096 32768 65536 >/proc/sys/net/ipv4/tcp_"$kind"mem || exit; done && ip link set lo mtu 1500 && exec "$@"'

@@ -36,7 +36,7 @@ export interface Load<R extends Report = Report> extends AsyncDisposable {
   check(): Promise<unknown>
 }
 
-const source = fileURLToPath(new URL('../../../bench/production/ProductionLoad.java', import.meta.url))
+const source = fileURLToPath(new URL('./ProductionLoad.java', import.meta.url))
 const jvmFlags = ['-Xms1g', '-Xmx1g', '-XX:+UseSerialGC', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error']
 /** Given a choice, a host's OpenSSL configuration can make Node demand a costlier key exchange than Kafka does. */
 const keyExchange = '-Djdk.tls.namedGroups=x25519'

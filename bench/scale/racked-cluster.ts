@@ -37,6 +37,7 @@ const pollMs = 10
 const waitMsMax = 120_000
 
 export class RackedCluster extends Machines<VirtualClock> {
+  readonly size: ClusterSize
   readonly ids: readonly number[]
   readonly meter = new TrafficMeter()
   readonly partitions: Partition[] = []
@@ -55,9 +56,10 @@ export class RackedCluster extends Machines<VirtualClock> {
     return await running
   }
 
-  private constructor(readonly size: ClusterSize) {
+  private constructor(size: ClusterSize) {
     const [clock, random] = [new VirtualClock(), new SeededRandom(size.seed)]
     super(clock, new SimNet({ clock, random, shape: { splitChance: 0 } }), random)
+    this.size = size
     this.ids = Array.from({ length: size.brokers }, (_, at) => at + 1)
   }
 

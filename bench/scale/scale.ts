@@ -36,7 +36,7 @@ export const scale: Benchmark<Phase> = {
 }
 
 async function simulate(task: SizeTask): Promise<Sample[]> {
-  const thread = new Worker(new URL('./size-thread.js', import.meta.url), {
+  const thread = new Worker(new URL('./size-thread.ts', import.meta.url), {
     workerData: task,
     // A simulation creates many short-lived objects.
     resourceLimits: { maxYoungGenerationSizeMb: 192 },

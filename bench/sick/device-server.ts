@@ -1,5 +1,5 @@
 /**
- * `node device-server.js IMAGE DELAY_FILE`: a FUSE file system whose root is the file IMAGE. Descriptor 3 is /dev/fuse.
+ * `node device-server.ts IMAGE DELAY_FILE`: a FUSE file system whose root is the file IMAGE. Descriptor 3 is /dev/fuse.
  * A sync takes as many ms as DELAY_FILE says. The layouts are those of linux/fuse.h, version 7.31.
  */
 import { fstatSync, openSync, readFileSync, readSync, writeSync, writevSync } from 'node:fs'

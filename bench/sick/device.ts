@@ -19,7 +19,7 @@ export interface Device {
   resume(): void
 }
 
-const serverProgram = fileURLToPath(new URL('device-server.js', import.meta.url))
+const serverProgram = fileURLToPath(new URL('device-server.ts', import.meta.url))
 /** The image is sparse. */
 const imageBytes = 16 * 2 ** 30
 

@@ -9,7 +9,7 @@ import { type Contestant, inTurns } from '../turns.ts'
 import { judgeSick, type SickRow, sickRows } from './rows.ts'
 import type { SickTurn } from './turn.ts'
 
-const turnProgram = fileURLToPath(new URL('turn.js', import.meta.url))
+const turnProgram = fileURLToPath(new URL('turn.ts', import.meta.url))
 /** However this process ends, the kernel then kills the turn's processes, and removes their links, mounts and device. */
 const isolation = '--pdeathsig KILL unshare --net --mount --pid --fork --kill-child --mount-proc'.split(' ')
 const turnMsMax = 3_600_000

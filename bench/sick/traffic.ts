@@ -12,7 +12,7 @@ import { checkAcknowledged, type SteadyLibrary, steadyLibraries, type TimedOpera
 
 export const steadyPartitions = 6
 const perSecond = { sends: 20, commits: 5 }
-const javaSource = fileURLToPath(new URL('../../../bench/sick/SteadyLoad.java', import.meta.url))
+const javaSource = fileURLToPath(new URL('./SteadyLoad.java', import.meta.url))
 
 export class SteadyTraffic {
   readonly #programs: Readonly<Record<SteadyLibrary, LineProgram>>

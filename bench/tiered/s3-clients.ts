@@ -100,7 +100,7 @@ async function measure(open: () => Promise<Store>): Promise<Figures> {
 async function compare(): Promise<void> {
   const { nextLine, spawnServer, stop } = await import('../../test/support/processes.ts')
   const { isolatedAwsEnv } = await import('../../test/support/s3-servers.ts')
-  const programOf = (name: string) => fileURLToPath(new URL(`./${name}.js`, import.meta.url))
+  const programOf = (name: string) => fileURLToPath(new URL(`./${name}.ts`, import.meta.url))
   const server = spawnServer([process.execPath, programOf('memory-s3')])
   const endpoint = await nextLine(server, /^http/, 60_000)
   if (endpoint === null) throw new Error('the S3 server ended before it was ready')

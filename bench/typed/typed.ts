@@ -12,8 +12,8 @@ import type { Turn } from './turn.ts'
 type Task = Scenario & Pick<Turn, 'verb' | 'format'>
 type Contestant = { readonly name: string } & Pick<Turn, 'library' | 'checkout'>
 
-const program = fileURLToPath(new URL('./worker.js', import.meta.url))
-const checkout = fileURLToPath(new URL('../../..', import.meta.url))
+const program = fileURLToPath(new URL('./worker.ts', import.meta.url))
+const checkout = fileURLToPath(new URL('../..', import.meta.url))
 const recordCount = 300_000
 
 function taskOf(verb: Turn['verb'], format: Turn['format'], ratio: number): Task {

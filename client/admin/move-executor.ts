@@ -12,15 +12,22 @@ const reordersMax = 200
 const lagMaxMs = 20_000
 
 export class MoveExecutor {
+  readonly cluster: Cluster
+  readonly concurrentMoves: number
+  layout: ClusterLayout
   #previous: ClusterLayout | null = null
   /** Each partition's last move, and when it was requested or last seen in progress. */
   readonly #started = new Map<string, { readonly move: Move; activeAtMs: number }>()
 
   constructor(
-    readonly cluster: Cluster,
-    readonly concurrentMoves: number,
-    public layout: ClusterLayout = { brokers: new Map(), recentBrokers: new Map(), partitions: new Map() },
-  ) {}
+    cluster: Cluster,
+    concurrentMoves: number,
+    layout: ClusterLayout = { brokers: new Map(), recentBrokers: new Map(), partitions: new Map() },
+  ) {
+    this.cluster = cluster
+    this.concurrentMoves = concurrentMoves
+    this.layout = layout
+  }
 
   async refresh(): Promise<ClusterLayout> {
     this.#previous = this.layout

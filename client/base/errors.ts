@@ -49,17 +49,16 @@ const inconclusive = new Set<ErrorCode>([
 /** The base class of all errors. `code` is a name in Kafka's table of errors, or one of the client's own. */
 export class KafkaError extends Error {
   override name = 'KafkaError'
+  /** Identifies the cause for programs. */
+  readonly code: ErrorCode
   /** Whether the same call may succeed later. */
   readonly retriable: boolean
   /** What a person can do about the error; may be empty. */
   readonly advice: string
 
-  constructor(
-    readonly code: ErrorCode,
-    message: string,
-    options: ErrorOptions = {},
-  ) {
+  constructor(code: ErrorCode, message: string, options: ErrorOptions = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause })
+    this.code = code
     this.retriable = options.retriable ?? false
     this.advice = options.advice ?? ''
   }
@@ -81,9 +80,11 @@ recognizeCopies(KafkaError)
  */
 export class BrokerRefused extends KafkaError {
   override name = 'BrokerRefused'
+  readonly what: string
+
   constructor(
     code: ErrorName,
-    readonly what: string,
+    what: string,
     detail: string | null = null,
     advice = defaultAdvice(code, detail),
   ) {
@@ -93,6 +94,7 @@ export class BrokerRefused extends KafkaError {
       retriable: isRetriable(code),
       advice,
     })
+    this.what = what
   }
 }
 
@@ -120,20 +122,24 @@ export class SnapshotRefused extends KafkaError {
 /** Nothing was appended, because the partition does not end at the expected offset. */
 export class OffsetConflict extends KafkaError {
   override name = 'OffsetConflict'
+  readonly expectedOffset: number
+  /** Where the log ended, including records that were not committed yet; -1 if the broker has not told. */
+  readonly endOffset: number
   readonly topic: string
   readonly partition: number
   constructor(
     { topic, partition }: { readonly topic: string; readonly partition: number },
-    readonly expectedOffset: number,
+    expectedOffset: number,
     cause: KafkaError,
-    /** Where the log ended, including records that were not committed yet; -1 if the broker has not told. */
-    readonly endOffset = -1,
+    endOffset = -1,
   ) {
     const why = cause.message.replace(/^partition \S+: | \(\w+\)$/g, '')
     super('OFFSET_CONFLICT', `nothing was appended: ${why}`, {
       cause,
       advice: 'read the new records, and decide again',
     })
+    this.expectedOffset = expectedOffset
+    this.endOffset = endOffset
     this.topic = topic
     this.partition = partition
   }
@@ -142,48 +148,45 @@ export class OffsetConflict extends KafkaError {
 /** No connection to the broker could be opened. */
 export class ConnectFailed extends KafkaError {
   override name = 'ConnectFailed'
-  constructor(
-    readonly address: string,
-    why: string,
-    options: { cause?: unknown } = {},
-  ) {
+  readonly address: string
+
+  constructor(address: string, why: string, options: { cause?: unknown } = {}) {
     super('NETWORK_EXCEPTION', `broker ${address} ${why}`, {
       ...options,
       retriable: true,
       advice: 'check that the address is right and that a broker is running there',
     })
+    this.address = address
   }
 }
 
 /** The connection closed before the response arrived. The broker may have carried out the request. */
 export class ConnectionLost extends KafkaError {
   override name = 'ConnectionLost'
-  constructor(
-    readonly address: string,
-    why: string,
-    options: { cause?: unknown } = {},
-  ) {
+  readonly address: string
+
+  constructor(address: string, why: string, options: { cause?: unknown } = {}) {
     super('NETWORK_EXCEPTION', `lost the connection to broker ${address}: ${why}`, {
       ...options,
       retriable: true,
       advice: "the broker's log may say why",
     })
+    this.address = address
   }
 }
 
 /** The peer is not a Kafka broker, expects TLS, or has sent a response that this client cannot decode. */
 export class NotKafka extends KafkaError {
   override name = 'NotKafka'
-  constructor(
-    readonly address: string,
-    why: string,
-    options: { cause?: unknown } = {},
-  ) {
+  readonly address: string
+
+  constructor(address: string, why: string, options: { cause?: unknown } = {}) {
     super('INVALID_REQUEST', `${address} does not speak the Kafka protocol: ${why}`, {
       ...options,
       advice:
         'check that the port is a listener of the broker, and turn TLS on for an SSL or SASL_SSL listener',
     })
+    this.address = address
   }
 }
 
@@ -307,13 +310,16 @@ export interface Truncation {
 /** The consumer found a `Truncation`, and `offsetReset` is 'none'. */
 export class LogTruncated extends KafkaError {
   override name = 'LogTruncated'
-  constructor(readonly truncation: Truncation) {
+  readonly truncation: Truncation
+
+  constructor(truncation: Truncation) {
     const { topic, partition, position, divergedAt } = truncation
     super(
       'LOG_TRUNCATED',
       `partition ${topic}-${partition} lost the records from offset ${divergedAt} on, and the consumer had read up to ${position}`,
       { advice: 'undo the effects of the lost records, then seek to divergedAt' },
     )
+    this.truncation = truncation
   }
 }
 
@@ -348,17 +354,17 @@ export class SerdeUnavailable extends KafkaError {
  */
 export class RegistryFailed extends KafkaError {
   override name = 'RegistryFailed'
-  constructor(
-    message: string,
-    readonly status: number,
-    readonly errorCode: number,
-    options: ErrorOptions = {},
-  ) {
+  readonly status: number
+  readonly errorCode: number
+
+  constructor(message: string, status: number, errorCode: number, options: ErrorOptions = {}) {
     super('REGISTRY_FAILED', message, {
       retriable: status === 0 || status === 429 || status >= 500,
       advice: registryAdvice[status] ?? '',
       ...options,
     })
+    this.status = status
+    this.errorCode = errorCode
   }
 }
 
@@ -386,12 +392,15 @@ export class Aborted extends KafkaError {
  */
 export class TransactionAborted extends KafkaError {
   override name = 'TransactionAborted'
-  constructor(override readonly cause: KafkaError) {
+  override readonly cause: KafkaError
+
+  constructor(cause: KafkaError) {
     super(cause.code, `the transaction was aborted: ${cause.message}`, {
       cause,
       retriable: isCurable(cause),
       advice: cause.advice,
     })
+    this.cause = cause
   }
 }
 
@@ -457,7 +466,9 @@ const quotedMax = 5
 /** Some items of a call failed. `errors` has one error for each of them; all other items succeeded. */
 export class PartialFailure extends KafkaError {
   override name = 'PartialFailure'
-  constructor(readonly errors: readonly KafkaError[]) {
+  readonly errors: readonly KafkaError[]
+
+  constructor(errors: readonly KafkaError[]) {
     const [first] = errors
     const more = errors.length > quotedMax ? `; and ${errors.length - quotedMax} more` : ''
     const quoted = errors.slice(0, quotedMax).map(({ message }) => message)
@@ -465,6 +476,7 @@ export class PartialFailure extends KafkaError {
       retriable: errors.every((e) => e.retriable),
       advice: first?.advice ?? '',
     })
+    this.errors = errors
   }
 }
 

@@ -37,16 +37,16 @@ const tlsAdvice: { readonly [R in TlsFailure]: string } = {
  */
 export class TlsFailed extends KafkaError {
   override name = 'TlsFailed'
-  constructor(
-    readonly address: string,
-    readonly reason: TlsFailure,
-    why: string,
-    options: { cause?: unknown } = {},
-  ) {
+  readonly address: string
+  readonly reason: TlsFailure
+
+  constructor(address: string, reason: TlsFailure, why: string, options: { cause?: unknown } = {}) {
     super('TLS_FAILED', `TLS with broker ${address} failed: ${why}`, {
       ...options,
       advice: tlsAdvice[reason],
     })
+    this.address = address
+    this.reason = reason
   }
 }
 
@@ -63,13 +63,18 @@ const saslAdvice = {
  */
 export class AuthenticationFailed extends KafkaError {
   override name = 'AuthenticationFailed'
+  readonly address: string
+  readonly why: string
+
   constructor(
-    readonly address: string,
-    readonly why: string,
+    address: string,
+    why: string,
     options: { code?: keyof typeof saslAdvice; retriable?: boolean; advice?: string } = {},
   ) {
     const { code = 'SASL_AUTHENTICATION_FAILED', retriable = false, advice = saslAdvice[code] } = options
     super(code, `authentication with broker ${address} failed: ${why} (${code})`, { retriable, advice })
+    this.address = address
+    this.why = why
   }
 }
 

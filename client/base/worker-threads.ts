@@ -36,8 +36,14 @@ const location = import.meta.url ?? (typeof __filename === 'string' ? pathToFile
 export const nodeWorkerThreads: WorkerThreads = {
   // One core is left to the event loop.
   max: Math.min(4, Math.max(1, availableParallelism() - 1)),
-  // An application's bundler chooses the extension of the script.
-  start: (events) => startThread('js', events) ?? startThread('mjs', events) ?? startThread('cjs', events),
+  start(events) {
+    // An application's bundler chooses the extension of the script, and a checkout runs the source.
+    for (const extension of ['js', 'mjs', 'cjs', 'ts']) {
+      const thread = startThread(extension, events)
+      if (thread !== null) return thread
+    }
+    return null
+  },
 }
 
 function startThread(extension: string, events: WorkerThreadEvents): CompressionThread | null {

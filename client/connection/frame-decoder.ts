@@ -4,18 +4,23 @@ import { FrameDecoder } from '../../src/base/frame-decoder.ts'
 
 export class FrameTooLarge extends Error {
   override name = 'FrameTooLarge'
-  constructor(
-    readonly size: number,
-    /** The first four bytes, which may reveal the protocol that the peer speaks. */
-    readonly head: Buffer,
-  ) {
+  readonly size: number
+  /** The first four bytes, which may reveal the protocol that the peer speaks. */
+  readonly head: Buffer
+
+  constructor(size: number, head: Buffer) {
     super(`a frame of ${size} bytes`)
+    this.size = size
+    this.head = head
   }
 }
 
 export class ClientFrameDecoder extends FrameDecoder {
-  constructor(readonly sizeMax: number) {
+  readonly sizeMax: number
+
+  constructor(sizeMax: number) {
     super({ prefixBytes: 4, firstBytes: Infinity, buffers: unpooledBuffers })
+    this.sizeMax = sizeMax
   }
 
   /** Calls back with every frame that `chunk` completes. @throws FrameTooLarge, also for a negative size */

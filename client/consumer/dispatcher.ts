@@ -36,18 +36,19 @@ const catchUpMsMax = 5_000
 
 /** A delivery that occupies a handler. */
 class Attempt extends Delivery {
+  readonly jobs: PartitionJobs
+  readonly job: Job
   /** Monotonic milliseconds. */
   deadline = Infinity
   /** The index in the dispatcher's running attempts; -1 when the outcome is decided. */
   slot = -1
 
-  constructor(
-    readonly jobs: PartitionJobs,
-    readonly job: Job,
-  ) {
+  constructor(jobs: PartitionJobs, job: Job) {
     const record = job.record as ConsumerRecord & { deliveryCount: number }
     record.deliveryCount = job.failures + 1
     super(record, job.offset)
+    this.jobs = jobs
+    this.job = job
   }
 }
 

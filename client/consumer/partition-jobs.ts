@@ -25,6 +25,11 @@ interface Lane {
 }
 
 export class Job {
+  record: ConsumerRecord
+  readonly lane: Lane | null
+  readonly startOffset: number
+  readonly startEpoch: number
+  readonly bytesBefore: number
   /**
    * `decoding`: it waits for a serde, and may end in the same ways as `active`. `active`: its handler is running.
    * `rejected`: its dead letter is being written.
@@ -47,12 +52,17 @@ export class Job {
    * @param bytesBefore the size of all records that were taken before this one
    */
   constructor(
-    public record: ConsumerRecord,
-    readonly lane: Lane | null,
-    readonly startOffset: number,
-    readonly startEpoch: number,
-    readonly bytesBefore: number,
+    record: ConsumerRecord,
+    lane: Lane | null,
+    startOffset: number,
+    startEpoch: number,
+    bytesBefore: number,
   ) {
+    this.record = record
+    this.lane = lane
+    this.startOffset = startOffset
+    this.startEpoch = startEpoch
+    this.bytesBefore = bytesBefore
     this.offset = record.offset
   }
 }

@@ -80,35 +80,33 @@ export class KafkaJSMemberIdRequired extends KafkaJSProtocolError {
 
 export class KafkaJSCreateTopicError extends KafkaJSProtocolError {
   override name = 'KafkaJSCreateTopicError'
+  topic: string | undefined
 
-  constructor(
-    source: ProtocolSource,
-    public topic?: string,
-  ) {
+  constructor(source: ProtocolSource, topic?: string) {
     super(source)
+    this.topic = topic
   }
 }
 
 export class KafkaJSAlterPartitionReassignmentsError extends KafkaJSProtocolError {
   override name = 'KafkaJSAlterPartitionReassignmentsError'
+  topic: string | undefined
+  partition: number | undefined
 
-  constructor(
-    source: ProtocolSource,
-    public topic?: string,
-    public partition?: number,
-  ) {
+  constructor(source: ProtocolSource, topic?: string, partition?: number) {
     super(source)
+    this.topic = topic
+    this.partition = partition
   }
 }
 
 export class KafkaJSAggregateError extends Error {
   override name = 'KafkaJSAggregateError'
+  errors: readonly unknown[]
 
-  constructor(
-    message: string,
-    public errors: readonly unknown[],
-  ) {
+  constructor(message: string, errors: readonly unknown[]) {
     super(message)
+    this.errors = errors
   }
 }
 
@@ -200,12 +198,11 @@ export class KafkaJSServerDoesNotSupportApiKey extends KafkaJSNonRetriableError 
 
 export class KafkaJSDeleteGroupsError extends KafkaJSError {
   override name = 'KafkaJSDeleteGroupsError'
+  groups: readonly unknown[]
 
-  constructor(
-    source: Source,
-    public groups: readonly unknown[] = [],
-  ) {
+  constructor(source: Source, groups: readonly unknown[] = []) {
     super(source)
+    this.groups = groups
   }
 }
 

@@ -24,11 +24,11 @@ export type TokenProvider = (context: {
 
 /** The provider's error is not the cause, because HTTP libraries attach their request with its client secret. */
 export class TokenUnavailable extends Error {
-  constructor(
-    message: string,
-    readonly retriable: boolean,
-  ) {
+  readonly retriable: boolean
+
+  constructor(message: string, retriable: boolean) {
     super(message)
+    this.retriable = retriable
   }
 }
 

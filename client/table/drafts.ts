@@ -2,6 +2,7 @@ import type { StateText } from './table-model.ts'
 
 /** The states that a round has decided but not written yet, and the keys on which its decisions depend. */
 export class Drafts {
+  readonly partition: number
   /** By the id of the key. */
   readonly texts = new Map<string, StateText>()
   readonly readIds = new Set<string>()
@@ -10,7 +11,9 @@ export class Drafts {
   /** Why the running `decide` was refused a read. Its update fails even if it catches this error. */
   refusal: Error | null = null
 
-  constructor(readonly partition: number) {}
+  constructor(partition: number) {
+    this.partition = partition
+  }
 
   /** Returns the state of a key as the round's next decision sees it. */
   read(id: string, stored: StateText): StateText {

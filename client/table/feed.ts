@@ -9,6 +9,9 @@ import type { TableTopic } from './table-topic.ts'
 
 /** The records that continue one partition's state. They come from fetches, and from the responses to its updates. */
 export class Feed extends PartitionReader {
+  readonly state: TablePartition
+  readonly completeFrom: number
+  readonly createdAt: number
   /** The offset at which the state has caught up. */
   readonly liveAt: number
   /** The first fetched offset at which records turned out to be missing. */
@@ -23,15 +26,18 @@ export class Feed extends PartitionReader {
   constructor(
     topic: TableTopic,
     { expandedBytesMax }: ConsumerSettings,
-    readonly state: TablePartition,
+    state: TablePartition,
     end: PartitionOffset,
-    readonly completeFrom: number,
-    readonly createdAt: number,
+    completeFrom: number,
+    createdAt: number,
   ) {
     super({ topic: topic.name, partition: state.partition }, state.offset, {
       isReadCommitted: true,
       expandedBytesMax,
     })
+    this.state = state
+    this.completeFrom = completeFrom
+    this.createdAt = createdAt
     this.topicId = topic.topicId
     this.liveAt = end.offset
     this.startAt(state.offset, end.leaderEpoch)

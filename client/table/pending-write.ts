@@ -15,6 +15,7 @@ export interface Write {
 
 /** One call of `update`, `put` or `delete`. Its stage decides whether an interruption leaves the outcome unknown. */
 export class PendingWrite {
+  readonly write: Write
   stage: 'queued' | 'sent' | 'settled' = 'queued'
   conflicts = 0
   readonly result: Promise<StateText>
@@ -27,12 +28,8 @@ export class PendingWrite {
   readonly #release: () => void
   readonly #what: string
 
-  constructor(
-    cluster: Cluster,
-    what: string,
-    readonly write: Write,
-    options: TableCallOptions,
-  ) {
+  constructor(cluster: Cluster, what: string, write: Write, options: TableCallOptions) {
+    this.write = write
     const { signal, timeoutMs = cluster.settings.callTimeoutMs } = options
     this.#what = what
     this.result = new Promise((resolve, reject) => {

@@ -24,9 +24,12 @@ export class KeyFailed extends KafkaError {
 /** A write to a table has not taken effect, and never will. `cause` is the reason, such as a timeout. */
 export class NotWritten extends KafkaError {
   override name = 'NotWritten'
-  constructor(override readonly cause: KafkaError) {
+  override readonly cause: KafkaError
+
+  constructor(cause: KafkaError) {
     const { code, message, retriable, advice } = cause
     super(code, `nothing was written: ${message}`, { cause, retriable, advice })
+    this.cause = cause
   }
 
   override get mayHaveSucceeded(): boolean {

@@ -52,6 +52,10 @@ export interface KeyDoubt {
 const doubtBytes = 1000
 
 export class TablePartition {
+  readonly partition: number
+  offset: number
+  readonly digests: StateDigests | null
+  readonly transitions: Transitions | null
   /** By the id of the key. */
   readonly entries = new Map<string, Entry>()
   sizeBytes = 0
@@ -68,11 +72,16 @@ export class TablePartition {
    * @param transitions likewise
    */
   constructor(
-    readonly partition: number,
-    public offset: number,
-    readonly digests: StateDigests | null = null,
-    readonly transitions: Transitions | null = null,
-  ) {}
+    partition: number,
+    offset: number,
+    digests: StateDigests | null = null,
+    transitions: Transitions | null = null,
+  ) {
+    this.partition = partition
+    this.offset = offset
+    this.digests = digests
+    this.transitions = transitions
+  }
 
   advanceOrigin({ offset, checksum, savedAtMs }: Omit<Origin, 'isMigrated'>): void {
     if (offset >= (this.origin?.offset ?? -1))

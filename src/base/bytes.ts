@@ -34,6 +34,9 @@ const nothing = Buffer.alloc(0)
  * `bytes`, `records` and `take` return slices without a copy: each keeps the memory of the whole frame alive.
  */
 export class Reader {
+  readonly buffer: Buffer
+  position: number
+  readonly end: number
   /** The most `entries` that this reader accepts. Above it, reading a list or a string throws INVALID_REQUEST. */
   entriesMax = Infinity
   #elements = 0
@@ -43,11 +46,10 @@ export class Reader {
    * @param position of the first byte to read
    * @param end the byte after the last
    */
-  constructor(
-    readonly buffer: Buffer,
-    public position = 0,
-    readonly end = buffer.length,
-  ) {
+  constructor(buffer: Buffer, position = 0, end = buffer.length) {
+    this.buffer = buffer
+    this.position = position
+    this.end = end
     assert(position >= 0 && position <= end && end <= buffer.length, 'a Reader stays inside its Buffer')
   }
 

@@ -21,14 +21,13 @@ export function boundedMessage(message: string): string {
 /** A request that is rejected with an error code. `detail` is a sentence for the person who reads it. */
 export class Refused extends Error {
   override name = 'Refused'
+  readonly code: ErrorName
   readonly detail: string
 
-  constructor(
-    readonly code: ErrorName,
-    detail = '',
-  ) {
+  constructor(code: ErrorName, detail = '') {
     const bounded = boundedMessage(detail)
     super(bounded === '' ? code : `${code}: ${bounded}`)
+    this.code = code
     this.detail = bounded
   }
 }
@@ -41,12 +40,13 @@ export type FaultSource = 'disk' | 'net' | 'bytes' | 'version'
  */
 export class Faulted extends Error {
   override name = 'Faulted'
-  constructor(
-    readonly source: FaultSource,
-    readonly operation: string,
-    options?: { cause?: unknown },
-  ) {
+  readonly source: FaultSource
+  readonly operation: string
+
+  constructor(source: FaultSource, operation: string, options?: { cause?: unknown }) {
     super(`${source}: ${operation}${isError(options?.cause) ? `: ${options.cause.message}` : ''}`, options)
+    this.source = source
+    this.operation = operation
   }
 
   /** The message for an operator, to whom the prefix `bytes:` means nothing. */
@@ -102,9 +102,12 @@ export function isDiskFull(error: unknown): boolean {
  */
 export class UpgradeRequired extends Faulted {
   override name = 'UpgradeRequired'
+  readonly subject: string
+
   /** @param subject for example 'a journal entry of kind 9' */
-  constructor(readonly subject: string) {
+  constructor(subject: string) {
     super('version', `${subject} was written by a newer release of lograft: upgrade this broker`)
+    this.subject = subject
   }
 }
 

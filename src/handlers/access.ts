@@ -52,7 +52,11 @@ export function accessTo<A extends AnyApi>(_api: A): Omit<Access<A>, 'guard'> {
 }
 
 export class Access<A extends AnyApi> {
-  constructor(readonly guard: Guard<A>) {}
+  readonly guard: Guard<A>
+
+  constructor(guard: Guard<A>) {
+    this.guard = guard
+  }
 
   /** Requires one permission for the whole request. */
   whole(

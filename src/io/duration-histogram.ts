@@ -1,4 +1,4 @@
-/** A histogram of durations with fixed buckets. src/services/http/metrics exports it to Prometheus. */
+/** A histogram of durations with fixed buckets. src/http/metrics exports it to Prometheus. */
 
 /** Upper bounds in seconds. One more bucket counts what took longer than the last. */
 export const durationBounds = [

@@ -84,7 +84,7 @@ export class FileCaller {
 function startCallThread({ memory }: CallChannel, onExit: (cause: Error) => void): () => void {
   try {
     const data: CallThreadData = { memory, probe: openProbe() }
-    return startBlockingThread(threadFile('io/call-thread.js'), 'lograft-files', data, (cause) => {
+    return startBlockingThread(threadFile('io/call-thread.ts'), 'lograft-files', data, (cause) => {
       closeDescriptor(data.probe.fd)
       onExit(cause)
     })

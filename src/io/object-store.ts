@@ -49,13 +49,11 @@ export type StoreFailure = 'unavailable' | 'refused' | 'missing' | 'damaged'
 /** A fault of the remote tier. It never takes a partition offline, and never starts a repair of the local log. */
 export class StoreFaulted extends Faulted {
   override name = 'StoreFaulted'
+  readonly failure: StoreFailure
 
-  constructor(
-    readonly failure: StoreFailure,
-    operation: string,
-    options?: { cause?: unknown },
-  ) {
+  constructor(failure: StoreFailure, operation: string, options?: { cause?: unknown }) {
     super('net', operation, options)
+    this.failure = failure
   }
 
   /** Leaves out the prefix `net:`, which would mislead about a directory or a missing object. */

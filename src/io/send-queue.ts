@@ -11,6 +11,8 @@ const joinedBytesMax = 16 * 1024
  * the progress of a slow reader can be seen. Pooled memory is released when the socket has sent it.
  */
 export class SendQueue {
+  readonly connection: Connection
+  readonly allocate: (bytes: number) => Buffer
   /** Whether the socket's buffer is full. The owner calls `drained` when it has emptied. */
   isSocketFull = false
   /** The bytes that the socket has not been given yet. */
@@ -22,10 +24,10 @@ export class SendQueue {
   /** References to pooled memory, each with the value of `#writtenBytes` after its last byte. */
   readonly #unsent = new Deque<{ readonly references: readonly Buffer[]; readonly until: number }>()
 
-  constructor(
-    readonly connection: Connection,
-    readonly allocate: (bytes: number) => Buffer,
-  ) {}
+  constructor(connection: Connection, allocate: (bytes: number) => Buffer) {
+    this.connection = connection
+    this.allocate = allocate
+  }
 
   /** Bytes that wait for the reader, or for `flush`; 0 while the reader keeps up. */
   get waitingBytes(): number {

@@ -35,11 +35,11 @@ export type TaskResponse =
 /** Thrown when a task has no result for a reason other than an error of its own. */
 export class TaskFailed extends Error {
   override name = 'TaskFailed'
-  constructor(
-    readonly reason: 'busy' | 'timeout' | 'crashed' | 'closed',
-    message: string,
-  ) {
+  readonly reason: 'busy' | 'timeout' | 'crashed' | 'closed'
+
+  constructor(reason: 'busy' | 'timeout' | 'crashed' | 'closed', message: string) {
     super(message)
+    this.reason = reason
   }
 }
 

@@ -150,6 +150,7 @@ export async function openLog(options: OpenLogOptions): Promise<face.Log> {
 
 /** Implements `Log` by delegating to the components that write, read and compact it. */
 export class SegmentedLog implements face.Log, CheckpointedLog {
+  readonly appendTime: () => number
   readonly directory: string
   readonly images: ImageFiles
   readonly segments: Segments
@@ -177,8 +178,9 @@ export class SegmentedLog implements face.Log, CheckpointedLog {
     context: LogContext,
     recovered: Recovered,
     current: { settings: face.LogSettings },
-    readonly appendTime: () => number,
+    appendTime: () => number,
   ) {
+    this.appendTime = appendTime
     this.#parts = createLogParts(context, recovered, () => this.onWritten())
     this.directory = context.directory
     this.segments = recovered.segments

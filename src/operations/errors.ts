@@ -3,12 +3,11 @@ import { KafkaError } from '../../client/client.ts'
 /** An operation has refused to begin, or has stopped. The lines say why, and what the user can do. */
 export class OperationFailed extends Error {
   override name = 'OperationFailed'
+  readonly lines: string | readonly string[]
 
-  constructor(
-    readonly lines: string | readonly string[],
-    options?: { readonly cause: unknown },
-  ) {
+  constructor(lines: string | readonly string[], options?: { readonly cause: unknown }) {
     super([lines].flat().join('\n'), options)
+    this.lines = lines
   }
 }
 

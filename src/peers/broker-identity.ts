@@ -7,14 +7,17 @@ export type ConnectionKind = keyof typeof wire.connectionKinds
 
 export class HandshakeRefused extends Faulted {
   override name = 'HandshakeRefused'
+  readonly reason: RefusalReason
+  readonly explanation: string
+  /** True when the other broker refused this one, and false when this one refused the other. */
+  readonly isByPeer: boolean
+
   /** @param explanation says what is wrong with the other broker, which it calls 'it', and what to do */
-  constructor(
-    readonly reason: RefusalReason,
-    readonly explanation: string,
-    /** True when the other broker refused this one, and false when this one refused the other. */
-    readonly isByPeer = false,
-  ) {
+  constructor(reason: RefusalReason, explanation: string, isByPeer = false) {
     super('net', explanation)
+    this.reason = reason
+    this.explanation = explanation
+    this.isByPeer = isByPeer
   }
 
   /** null for a contested run, which is part of an ordinary restart and needs no operator. */

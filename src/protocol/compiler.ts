@@ -31,8 +31,11 @@ export function compileEncoder<T>(shape: Shape, target: Target): (writer: Writer
 }
 
 class Emitter {
+  readonly target: Target
   protected readonly functions: string[] = []
-  constructor(readonly target: Target) {}
+  constructor(target: Target) {
+    this.target = target
+  }
 
   /** @param main the name of the function to return */
   compile(main: string): unknown {

@@ -58,15 +58,17 @@ const always: Presence = {
  * may be omitted there. Fields are immutable: every modifier returns a new one.
  */
 export class Field<Out, In = Out, Omittable extends boolean = false> {
+  readonly type: Type
+  readonly presence: Presence
   /** These properties exist only for the type checker. */
   declare readonly out: Out
   declare readonly in: In
   declare readonly omittable: Omittable
 
-  constructor(
-    readonly type: Type,
-    readonly presence: Presence = always,
-  ) {}
+  constructor(type: Type, presence: Presence = always) {
+    this.type = type
+    this.presence = presence
+  }
 
   get nullable(): Field<Out | null, In | null, Omittable> {
     return this.nullableSince(0)

@@ -6,11 +6,15 @@ import { MalformedRecords } from './errors.ts'
 
 /** A position in `buffer` that advances as fields are read. Nothing at or beyond `end` is read. */
 export class RecordCursor {
-  constructor(
-    readonly buffer: Buffer,
-    public at: number,
-    public end: number,
-  ) {}
+  readonly buffer: Buffer
+  at: number
+  end: number
+
+  constructor(buffer: Buffer, at: number, end: number) {
+    this.buffer = buffer
+    this.at = at
+    this.end = end
+  }
 
   /** An int32 of five bytes at most. Most take one or two, and that path is small enough for V8 to inline. */
   varint(): number {

@@ -35,6 +35,8 @@ export type DownloadState<Value> =
   | { readonly name: 'failed'; readonly fault: Faulted }
 
 export class CacheEntry<Value> {
+  readonly download: DownloadRequest<Value>
+  touchedAtMs: number
   state: DownloadState<Value> = { name: 'queued' }
   /** Resolves when the download has ended or was dropped. The reader then looks its key up again. */
   readonly settled: Promise<void>
@@ -43,10 +45,9 @@ export class CacheEntry<Value> {
   /** Whether a reader has asked for it, as opposed to a prefetch. */
   isDemanded = false
 
-  constructor(
-    readonly download: DownloadRequest<Value>,
-    public touchedAtMs: number,
-  ) {
+  constructor(download: DownloadRequest<Value>, touchedAtMs: number) {
+    this.download = download
+    this.touchedAtMs = touchedAtMs
     this.settled = new Promise((resolve) => {
       this.settle = resolve
     })

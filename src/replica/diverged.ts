@@ -19,10 +19,12 @@ export interface DivergedLog {
 /** The fault of a replica whose files are intact, but cannot be continued from its leader's log. */
 export class Diverged extends Faulted {
   override name = 'Diverged'
+  readonly log: DivergedLog
 
-  constructor(readonly log: DivergedLog) {
+  constructor(log: DivergedLog) {
     const relation = log.isConflict ? 'disagrees with' : 'has missed the removal of tombstones from'
     super('bytes', `its log ${relation} that of its leader, broker ${log.leaderId}`)
+    this.log = log
   }
 }
 

@@ -5,11 +5,11 @@ import { FrameDecoder } from '../base/frame-decoder.ts'
 /** The client's bytes are not a valid request frame, so the rest of the stream cannot be read either. */
 export class InvalidRequestFrame extends Faulted {
   override name = 'InvalidRequestFrame'
-  constructor(
-    readonly reason: 'foreign' | 'size',
-    message: string,
-  ) {
+  readonly reason: 'foreign' | 'size'
+
+  constructor(reason: 'foreign' | 'size', message: string) {
     super('bytes', message)
+    this.reason = reason
   }
 }
 

@@ -1,6 +1,6 @@
 /**
  * Counts requests, their bytes and their durations for each API. Plain fields, because they change with every request;
- * src/services/http/metrics writes them for Prometheus.
+ * src/http/metrics writes them for Prometheus.
  */
 import { DurationHistogram } from '../io/duration-histogram.ts'
 
@@ -20,12 +20,15 @@ export interface QuotaMetrics {
 }
 
 class Counters implements ApiMetrics {
+  readonly api: string
   count = 0
   requestBytes = 0
   responseBytes = 0
   readonly durations = new DurationHistogram()
 
-  constructor(readonly api: string) {}
+  constructor(api: string) {
+    this.api = api
+  }
 }
 
 export class RequestMetrics {

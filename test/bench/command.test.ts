@@ -6,7 +6,7 @@ import { benchmarks } from '../../bench/benchmarks.ts'
 import { root } from '../runner/tiers.ts'
 import { attempt } from '../wire/clients.ts'
 
-const bench = (...args: string[]) => attempt(process.execPath, [join(root, 'build/bench/bench.js'), ...args])
+const bench = (...args: string[]) => attempt(process.execPath, [join(root, 'bench/bench.ts'), ...args])
 
 t.test('without a name, it lists the benchmarks', async (t) => {
   const { code, stdout } = await bench()
@@ -15,7 +15,7 @@ t.test('without a name, it lists the benchmarks', async (t) => {
 })
 
 t.test('the measurement of a release lists its parts, and refuses an unknown one', async (t) => {
-  const args = [join(root, 'build/bench/release.js'), '--only', 'all']
+  const args = [join(root, 'bench/release.ts'), '--only', 'all']
   t.match(await attempt(process.execPath, args), {
     code: 2,
     stderr: /no part 'all'.*\n {2}one-broker +\d+ min/s,

@@ -14,7 +14,7 @@ import { selectedUnits } from '../support/units.ts'
 import { attempt } from '../wire/clients.ts'
 
 const timeout = 900_000
-const program = join(root, 'build/bench/bench.js')
+const program = join(root, 'bench/bench.ts')
 
 interface Case {
   readonly args: readonly string[]

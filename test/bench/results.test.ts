@@ -95,7 +95,7 @@ t.test('a turn is repeated once if the compiler has slowed it', async (t) => {
 
 t.test('the published tables match bench/results', async (t) => {
   for (const page of pages) {
-    const text = readFileSync(new URL(`../../../${page}`, import.meta.url), 'utf8')
+    const text = readFileSync(new URL(`../../${page}`, import.meta.url), 'utf8')
     t.equal(text, withTables(page, text), `${page}: \`npm run docs\` writes it`)
   }
   t.throws(() => withTables('README.md', '# Title\n'), /README.md needs the markers/)

@@ -197,7 +197,7 @@ async function connect(broker: BrokerProcess): Promise<NodeClient> {
 }
 
 async function failedStart(t: Test, args: readonly string[]): Promise<{ code: number; stderr: string }> {
-  const lograft = new URL('../../src/tools/cli/lograft.js', import.meta.url).pathname
+  const lograft = new URL('../../src/tools/cli/lograft.ts', import.meta.url).pathname
   const child = spawn(process.execPath, [lograft, 'start', '--json', '--no-http', ...args], {
     env: environment(),
     stdio: ['ignore', 'ignore', 'pipe'],

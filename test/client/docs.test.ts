@@ -1,12 +1,14 @@
 // @slow compiles and starts each example
 /** The examples of docs/client.md, docs/queues.md and the Avro section of docs/registry.md compile and run. */
+
 import { execFile } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import t from 'tap'
 import { lograftFor, runPage } from '../docs/page-shell.ts'
+import { built } from '../support/build.ts'
 import { startBroker } from '../support/process-cluster.ts'
 import { environment } from '../support/processes.ts'
 import { until } from '../support/until.ts'
@@ -15,7 +17,7 @@ import { blocksOf } from './pages.ts'
 import { RegistryServer } from './schema-registry-server.ts'
 
 const run = promisify(execFile)
-const root = fileURLToPath(new URL('../../../', import.meta.url))
+const root = fileURLToPath(new URL('../../', import.meta.url))
 const queues = readFileSync(join(root, 'docs/queues.md'), 'utf8')
 
 /** These examples need further packages. telemetry/example.test.ts and security/msk-iam.test.ts run them. */
@@ -44,8 +46,7 @@ t.test('the examples in docs/client.md', async (t) => {
   const broker = await startBroker(t)
   const registry = await RegistryServer.listen(t)
   // Inside the package, so that `import 'lograft/client'` finds it.
-  mkdirSync(join(root, 'build'), { recursive: true })
-  const directory = mkdtempSync(join(root, 'build/docs-'))
+  const directory = mkdtempSync(built('docs-'))
   t.teardown(() => rmSync(directory, { recursive: true, force: true }))
   for (const { file, code } of examples) {
     const local = code

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { environment } from '../support/processes.ts'
 
-const root = fileURLToPath(new URL('../../../', import.meta.url))
+const root = fileURLToPath(new URL('../../', import.meta.url))
 
 /** The section of `markdown` under a heading, with its subsections. A `#` in a code block starts no section. */
 function sectionOf(markdown: string, heading: string): string {

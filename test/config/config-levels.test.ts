@@ -6,10 +6,9 @@ import { newestLevel } from '../../src/machines/cluster/features.ts'
 import { storedRows } from './stored-rows.ts'
 
 /** The configs of the base level, which need no mark. */
-const oldest = readFileSync(
-  new URL('../../../test/fixtures/configs-without-level.txt', import.meta.url),
-  'utf8',
-).split(/\r?\n/)
+const oldest = readFileSync(new URL('../fixtures/configs-without-level.txt', import.meta.url), 'utf8').split(
+  /\r?\n/,
+)
 
 t.test('every new config that the cluster stores has a feature level', async (t) => {
   const forgotten = storedRows

@@ -190,7 +190,7 @@ t.test(
 )
 
 t.test('docs/reference/kafka-differences.md names every difference', async (t) => {
-  const text = readFileSync(new URL('../../../docs/reference/kafka-differences.md', import.meta.url), 'utf8')
+  const text = readFileSync(new URL('../../docs/reference/kafka-differences.md', import.meta.url), 'utf8')
   t.strictSame(
     differences.map(({ documented }) => documented).filter((one) => !text.includes(one)),
     [],

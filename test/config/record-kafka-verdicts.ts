@@ -1,7 +1,7 @@
 /**
  * Writes kafka-verdicts.json: what Apache Kafka accepts for each of its settings. It starts a broker of its own.
  *
- *     node build/test/config/record-kafka-verdicts.js 'FOLDER-WITH-KAFKAS-JARS/*'
+ *     node test/config/record-kafka-verdicts.ts 'FOLDER-WITH-KAFKAS-JARS/*'
  */
 
 import { execFileSync } from 'node:child_process'

@@ -22,7 +22,7 @@ export interface RecordedSetting {
   readonly verdicts: Partial<Readonly<Record<Way, string>>>
 }
 
-export const verdictsFile = new URL('../../../test/fixtures/kafka-verdicts.json', import.meta.url)
+export const verdictsFile = new URL('../fixtures/kafka-verdicts.json', import.meta.url)
 
 /** The topic that has to exist. */
 export const probedTopic = 'probed'

@@ -7,7 +7,7 @@ import t from 'tap'
 t.test('127.0.0.1:9092 is advertised only for a single container', async (t) => {
   const root = t.testdir({
     'package.json': '{ "type": "module" }',
-    docker: { 'entrypoint.js': readFileSync(new URL('../../../docker/entrypoint.js', import.meta.url)) },
+    docker: { 'entrypoint.js': readFileSync(new URL('../../docker/entrypoint.js', import.meta.url)) },
     build: {
       bundle: {
         cli: { 'lograft.js': "process.stdout.write(process.env.LOGRAFT_IMAGE_ADVERTISED_LISTENERS ?? '')" },

@@ -4,7 +4,7 @@ import { moveLeadingFlags, subcommandOf } from '../../src/tools/cli/leading-flag
 import { program } from '../../src/tools/cli/program.ts'
 import { pathsBelow } from '../support/checkout-files.ts'
 
-const root = new URL('../../../', import.meta.url)
+const root = new URL('../../', import.meta.url)
 const pages = pathsBelow(new URL('docs', root))
   .filter((name) => name.endsWith('.md') && name !== 'reference/cli.md')
   .map((name) => `docs/${name}`)

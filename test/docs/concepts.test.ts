@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { markdownTable } from './markdown.ts'
 
-const read = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8')
+const read = (path: string): string => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8')
 const testPath = 'test/broker/guarantees.test.ts'
 const [page, source] = [read('docs/concepts.md'), read(testPath)]
 

@@ -33,7 +33,7 @@ const memberPattern = new RegExp(
 /** Returns a look-up for what the entry points, and the modules that they name, declare. */
 export function declarationsOf(...entryPoints: readonly string[]): Map<string, Declaration> {
   const files = entryPoints.flatMap((path) => {
-    const entry = new URL(`../../../${path}`, import.meta.url)
+    const entry = new URL(`../../${path}`, import.meta.url)
     const named = [...readFileSync(entry, 'utf8').matchAll(/ from '(\.[^']+)'/g)]
     return [entry.href, ...named.map(([, specifier = '']) => new URL(specifier, entry).href)]
   })

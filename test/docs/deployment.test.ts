@@ -19,7 +19,7 @@ t.test('the cluster forms over TLS, and admits no broker without its key', { ski
   writeFileSync(hosts, [1, 2, 3, 4, 5, 6].map((n) => `${addressOf(n)} broker${n}\n`).join(''))
   execFileSync('mount', ['--bind', hosts, '/etc/hosts'])
 
-  const page = readFileSync(new URL('../../../docs/deployment.md', import.meta.url), 'utf8')
+  const page = readFileSync(new URL('../../docs/deployment.md', import.meta.url), 'utf8')
   const recipe = /^## Three brokers\n.*?^```sh\n(.*?)^```/ms.exec(page)?.[1] ?? ''
   // Each machine has a /var/lib of its own, and all share the current directory, as if the files had been copied.
   const onEachMachine = (command: string): string =>

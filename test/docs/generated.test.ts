@@ -12,7 +12,7 @@ import { metricsPage } from './metrics-page.ts'
 import { settingsPage } from './settings-page.ts'
 import { testKitPage } from './test-kit-page.ts'
 
-const pathOf = (page: string): URL => new URL(`../../../docs/reference/${page}`, import.meta.url)
+const pathOf = (page: string): URL => new URL(`../../docs/reference/${page}`, import.meta.url)
 
 const pages = {
   'apis.md': apisPage,

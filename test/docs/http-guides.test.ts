@@ -8,7 +8,7 @@ import { lograft } from '../tools/cli/executable.ts'
 import { lograftCommand, runPage } from './page-shell.ts'
 
 const patienceMs = 30_000
-const read = (page: string): string => readFileSync(new URL(`../../../docs/${page}`, import.meta.url), 'utf8')
+const read = (page: string): string => readFileSync(new URL(`../../docs/${page}`, import.meta.url), 'utf8')
 
 t.test('http.md: records are produced, read, paged and filtered', async (t) => {
   await using cluster = await startCluster({ http: true })

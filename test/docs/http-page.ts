@@ -42,7 +42,7 @@ export async function httpPage(): Promise<string> {
   })
   return `# HTTP reference
 
-<!-- written by \`npm run docs\` from src/services/http/operations; a test compares them -->
+<!-- written by \`npm run docs\` from src/http/routes; a test compares them -->
 
 The routes of the [HTTP API](../http.md) and the [schema registry](../registry.md), with the ACLs that they need. Response fields whose names say
 it all are left out: \`/api/openapi.json\` has the complete schemas and statuses.

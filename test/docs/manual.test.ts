@@ -4,7 +4,7 @@ import { posix } from 'node:path'
 import t from 'tap'
 import { pathsBelow } from '../support/checkout-files.ts'
 
-const root = new URL('../../../', import.meta.url)
+const root = new URL('../../', import.meta.url)
 const read = (path: string): string => readFileSync(new URL(path, root), 'utf8')
 const pages = pathsBelow(new URL('docs', root))
   .filter((name) => name.endsWith('.md') && !name.startsWith('internals'))

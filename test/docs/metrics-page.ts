@@ -1,9 +1,9 @@
 /** docs/reference/metrics.md, generated from the declarations of the metrics. */
-import { groupSeriesMax } from '../../src/services/http/metrics/group-metrics.ts'
-import { hostMetrics } from '../../src/services/http/metrics/host-metrics.ts'
-import { otherLabel } from '../../src/services/http/metrics/metric.ts'
-import { metricSections } from '../../src/services/http/metrics/metrics.ts'
-import { labelledTopicsMax } from '../../src/services/http/metrics/topic-metrics.ts'
+import { groupSeriesMax } from '../../src/http/metrics/group-metrics.ts'
+import { hostMetrics } from '../../src/http/metrics/host-metrics.ts'
+import { otherLabel } from '../../src/http/metrics/metric.ts'
+import { metricSections } from '../../src/http/metrics/metrics.ts'
+import { labelledTopicsMax } from '../../src/http/metrics/topic-metrics.ts'
 
 export function metricsPage(): string {
   const sections = Object.entries({ ...metricSections, 'Several brokers on a host': hostMetrics }).map(
@@ -17,7 +17,7 @@ export function metricsPage(): string {
   )
   return `# Metrics
 
-<!-- written by \`npm run docs\` from src/services/http/metrics; a test compares them -->
+<!-- written by \`npm run docs\` from src/http/metrics; a test compares them -->
 
 \`GET /metrics\` on the [HTTP port](../http.md) returns the metrics of one broker in Prometheus' text format. Scrape every broker.
 [\`docker/monitoring\`](../../docker/monitoring) has alert rules and a Grafana dashboard; both expect the job to be named \`lograft\`.

@@ -10,7 +10,7 @@ import { quote, runPage } from './page-shell.ts'
 
 t.setTimeout(4 * patienceMs)
 
-const read = (name: string) => readFileSync(new URL(`../../../docs/${name}`, import.meta.url), 'utf8')
+const read = (name: string) => readFileSync(new URL(`../../docs/${name}`, import.meta.url), 'utf8')
 /** standby.test.ts runs the section on standbys. */
 const page = read('migration.md').replace(/^## A standby.*?(?=^## )/ms, '')
 

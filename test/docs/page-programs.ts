@@ -1,4 +1,5 @@
 /** Compiles the programs of a page, for a test cluster instead of the default ports. */
+
 import { execFile } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -6,6 +7,7 @@ import { promisify } from 'node:util'
 import type { Test } from 'tap'
 import type { Cluster } from '../../src/testkit/embedded/embedded.ts'
 import { root } from '../runner/tiers.ts'
+import { built } from '../support/build.ts'
 
 const compilerOptions = {
   strict: true,
@@ -26,7 +28,7 @@ export async function compilePrograms(
   cluster: Cluster,
   programs: readonly string[],
 ): Promise<string[]> {
-  const directory = mkdtempSync(join(root, 'build/programs-'))
+  const directory = mkdtempSync(built('programs-'))
   t.teardown(() => rmSync(directory, { recursive: true }))
   for (const [i, code] of programs.entries()) {
     const local = code

@@ -5,7 +5,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import t from 'tap'
 
-const root = new URL('../../../', import.meta.url)
+const root = new URL('../../', import.meta.url)
 const page = new URL('docs/internals/reading-guide.md', root)
 const guide = readFileSync(page, 'utf8')
 

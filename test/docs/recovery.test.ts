@@ -15,7 +15,7 @@ import { filled, Processes } from '../tools/recovery/processes.ts'
 
 t.setTimeout(900_000)
 
-const page = readFileSync(new URL('../../../docs/recovery.md', import.meta.url), 'utf8')
+const page = readFileSync(new URL('../../docs/recovery.md', import.meta.url), 'utf8')
 const rows = [...page.split('\n## ')[0]!.matchAll(/^\| \[(.+?)\].*/gm)].map(([row, symptom]) => ({
   symptom: symptom!,
   commands: [...row.matchAll(/`lograft (.+?)`/g)].map(([, command]) => command!.split(' ')),

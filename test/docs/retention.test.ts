@@ -6,7 +6,7 @@ import { executable } from '../tools/cli/executable.ts'
 import { quote, runPage } from './page-shell.ts'
 
 // snapshot-group.test.ts runs the section with a program.
-const page = readFileSync(new URL('../../../docs/retention.md', import.meta.url), 'utf8').replace(
+const page = readFileSync(new URL('../../docs/retention.md', import.meta.url), 'utf8').replace(
   /^### State in a consumer group.*?(?=^### )/ms,
   '',
 )

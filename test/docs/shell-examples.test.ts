@@ -14,7 +14,7 @@ const patienceMs = 30_000
 
 /** The text from this heading to the next one below the title. */
 function sectionOf(path: string, heading: string): string {
-  const page = readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8')
+  const page = readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8')
   return page.split(/^(?=##)/m).find((section) => section.startsWith(heading)) ?? ''
 }
 

@@ -1,9 +1,11 @@
 // @slow runs the example as a process
+
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { startCluster } from '../../src/testkit/embedded/embedded.ts'
 import { root } from '../runner/tiers.ts'
+import { built } from '../support/build.ts'
 import { lograftFor, quote, runPage } from './page-shell.ts'
 
 t.test('the group of docs/retention.md continues from its snapshots', async (t) => {
@@ -12,7 +14,7 @@ t.test('the group of docs/retention.md continues from its snapshots', async (t) 
   const [section = ''] = /^### State in a consumer group.*?(?=^### )/ms.exec(page) ?? []
   const [, program = ''] = /^```js\n(.*?)^```/ms.exec(section) ?? []
   // Inside the package, the program can import it by its name.
-  const directory = mkdtempSync(join(root, 'build/programs-'))
+  const directory = mkdtempSync(built('programs-'))
   t.teardown(() => rmSync(directory, { recursive: true }))
   writeFileSync(join(directory, 'totals.mjs'), program.replace('127.0.0.1:9092', cluster.bootstrap.join()))
   const node = `${quote(process.execPath)} ${quote(directory)}/"$1"`

@@ -17,7 +17,7 @@ import {
 
 t.setTimeout(300_000)
 
-const page = readFileSync(new URL('../../../docs/migration.md', import.meta.url), 'utf8')
+const page = readFileSync(new URL('../../docs/migration.md', import.meta.url), 'utf8')
 
 t.test('the drill of docs/migration.md skips no work, and the old primary changes nothing', async (t) => {
   const options = { nodes: 3, security: { superUsers: ['ANONYMOUS'], acls: [] } }

@@ -7,7 +7,7 @@ import { run } from '../tools/backup/site.ts'
 import { commandsFor, executable, lograft } from '../tools/cli/executable.ts'
 import { quote, runPage } from './page-shell.ts'
 
-const wholePage = readFileSync(new URL('../../../docs/tiered-storage.md', import.meta.url), 'utf8')
+const wholePage = readFileSync(new URL('../../docs/tiered-storage.md', import.meta.url), 'utf8')
 // test/tools/restore/lost-cluster.test.ts runs the rest.
 const page = wholePage.slice(0, wholePage.indexOf('## Restore a topic from the store'))
 

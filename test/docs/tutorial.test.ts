@@ -6,7 +6,7 @@ import { runVariables } from '../../src/tools/cli/contexts/cluster-choice.ts'
 import { freePortsAt } from '../support/ports.ts'
 import { quote, runPage } from './page-shell.ts'
 
-const root = new URL('../../../', import.meta.url)
+const root = new URL('../../', import.meta.url)
 const page = readFileSync(new URL('docs/tutorial.md', root), 'utf8')
 
 /** Links the checkout as `npm install DIRECTORY` does, without its `prepare` script. test/package tests real installs. */

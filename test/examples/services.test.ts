@@ -1,6 +1,7 @@
 // @needs smoke node
 // @release
 /** The services of examples/services run under `simulate` from their entry files. */
+
 import { execFile } from 'node:child_process'
 import {
   appendFileSync,
@@ -19,6 +20,7 @@ import t from 'tap'
 import { notInstalled, toolsDirectory } from '../install/cache.ts'
 import { writeFiles } from '../package/installed.ts'
 import { root } from '../runner/tiers.ts'
+import { built } from '../support/build.ts'
 
 interface Report {
   readonly runs: readonly { readonly traceHash: string; readonly faults: readonly unknown[] }[]
@@ -65,7 +67,7 @@ if (!skip) {
     symlinkSync(target, join(project, 'node_modules', name), 'junction')
   for (const name of readdirSync(tools)) if (!name.startsWith('.')) link(join(tools, name), name)
   link(root, 'lograft')
-  link(join(root, 'build/kafkajs'), 'kafkajs')
+  link(built('kafkajs'), 'kafkajs')
 }
 
 async function run(entry: string, seed: number, seeds: number, flags: string[] = []): Promise<Report> {

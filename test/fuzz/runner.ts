@@ -33,7 +33,7 @@ const heapMbMax = 512
  * @param caseMsMax a case takes a second or two on an idle machine
  */
 export async function runFuzz(run: FuzzRun, caseMsMax = 120_000): Promise<FuzzResult> {
-  const worker = new Worker(new URL('./worker.js', import.meta.url), {
+  const worker = new Worker(new URL('./worker.ts', import.meta.url), {
     workerData: run,
     resourceLimits: { maxOldGenerationSizeMb: heapMbMax },
   })

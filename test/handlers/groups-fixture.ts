@@ -51,11 +51,14 @@ const handlers = [
 
 /** Runs a machine as the executor does, but commits each decision at once. */
 class StagedExecutor {
+  readonly stage: GroupsHarness
   readonly isReady = true
   /** When set, every command is refused with it, as after an election. */
   refused: Refused | null = null
 
-  constructor(readonly stage: GroupsHarness) {}
+  constructor(stage: GroupsHarness) {
+    this.stage = stage
+  }
 
   execute(command: GroupCommand): Promise<unknown> {
     return new Promise((resolve, reject) => {

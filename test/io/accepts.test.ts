@@ -50,7 +50,7 @@ t.test('workers of node:cluster get free ports of their own', async (t) => {
     file,
     `import cluster from 'node:cluster'
     import { once } from 'node:events'
-    import { NodeNet } from '${new URL('../../src/io/node-net.js', import.meta.url).href}'
+    import { NodeNet } from '${new URL('../../src/io/node-net.ts', import.meta.url).href}'
     if (cluster.isPrimary) {
       const ports = await Promise.all([1, 2].map(() => once(cluster.fork(), 'message')))
       process.stdout.write(String(new Set(ports.map(([port]) => port)).size), () => process.exit())

@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writ
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 
-const loader = new URL('../../src/io/code-cache.js', import.meta.url).href
+const loader = new URL('../../src/io/code-cache.ts', import.meta.url).href
 const scriptOf = (word: string) =>
   `(function (module, require) { module.exports = require('node:path').join('${word}') })`
 

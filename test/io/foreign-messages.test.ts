@@ -1,9 +1,12 @@
 // @slow
 /** The bundled broker and client, in processes where others also use the `parentPort` of every thread. */
+
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import t, { type Test } from 'tap'
 import { Client } from '../../client/client.ts'
+import { built } from '../support/build.ts'
 import { newDirectory } from '../support/directory.ts'
 import { executable, nextLine, spawnServer, stop } from '../support/processes.ts'
 import { whole } from '../support/whole.ts'
@@ -21,7 +24,7 @@ function script(name: string, source: string): string {
 
 const producer = script(
   'producer.mjs',
-  `import { Client } from '${new URL('../../bundle/client/client.js', import.meta.url).href}'
+  `import { Client } from '${pathToFileURL(built('bundle/client/client.js')).href}'
   let threads = 0
   process.on('worker', () => threads++)
   const client = new Client({ bootstrap: process.argv[2] })

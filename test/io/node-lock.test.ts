@@ -17,7 +17,7 @@ t.test('a lock is held while its process lives, and free when that is killed', a
     const what = path === '/nonexistent' ? 'without the command flock' : 'with flock'
     const lock = join(directory, `lock-${what.length}`)
     // The child starts without a PATH, as process.execPath is absolute, and does not find `flock` then.
-    const script = `import { NodeDisk } from '${built('src/io/node-disk.js')}'
+    const script = `import { NodeDisk } from '${built('src/io/node-disk.ts')}'
       const held = new NodeDisk().lock('${lock}')
       console.log(held === null ? 'refused' : 'held')
       setInterval(() => {}, 1000)`
@@ -69,7 +69,7 @@ t.test(
       '--input-type=module',
       '-e',
       program,
-      built('src/io/node-lock.js'),
+      built('src/io/node-lock.ts'),
       `${newDirectory(t)}/lock`,
     ]
     t.equal(String(execFileSync('sh', ['-c', 'ulimit -f 0; exec "$@"', 'sh', ...node])), 'true,false\n')

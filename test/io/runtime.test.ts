@@ -1,9 +1,13 @@
+// @slow runs the bundle
+
 import { spawnSync } from 'node:child_process'
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { root } from '../runner/tiers.ts'
+import { bundledExecutable } from '../support/build.ts'
 
+const executable = bundledExecutable()
 const asNode24 = "data:text/javascript,Object.defineProperty(process.versions, 'node', { value: '24.12.0' })"
 const message = 'lograft needs Node 26 or newer, but this is Node 24.12.0. Upgrade Node.'
 const run = (...args: string[]) =>
@@ -16,7 +20,7 @@ const run = (...args: string[]) =>
 t.test('on an older Node, the command stops before it touches data', async (t) => {
   const directory = t.testdir()
   const flags = ['--port', '0', '--no-http', '--data-dir', join(directory, 'data')]
-  const { status, stderr } = run('build/bundle/cli/lograft.js', 'start', ...flags)
+  const { status, stderr } = run(executable, 'start', ...flags)
   t.strictSame({ status, stderr }, { status: 1, stderr: `${message}\n` })
   t.strictSame(readdirSync(directory), [])
 })

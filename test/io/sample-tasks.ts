@@ -4,8 +4,11 @@ import { serveTasks } from '../../src/io/serve-tasks.ts'
 import type { TaskProgram } from '../../src/io/workers.ts'
 
 export class SampleError extends Error {
-  constructor(readonly status: number) {
+  readonly status: number
+
+  constructor(status: number) {
     super(`status ${status}`)
+    this.status = status
   }
 }
 
@@ -20,7 +23,7 @@ const tasks = {
 
 export const sampleProgram: TaskProgram<typeof tasks> = {
   name: 'sample',
-  path: '../test/io/sample-tasks.js',
+  path: '../test/io/sample-tasks.ts',
   errors: [SampleError],
   timeoutMs: 60_000,
   load: async () => tasks,

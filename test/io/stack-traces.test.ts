@@ -1,12 +1,16 @@
-import { readFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { buildSync } from 'esbuild'
 import t from 'tap'
 import { withSourceFrames } from '../../src/io/stack-traces.ts'
 import { root } from '../runner/tiers.ts'
 
-const compiled = join(root, 'build/src/io/stack-traces.js')
 const source = join(root, 'src/io/stack-traces.ts')
+const directory = mkdtempSync(join(root, 'build/stack-traces-'))
+t.teardown(() => rmSync(directory, { recursive: true }))
+const compiled = join(directory, 'stack-traces.js')
+buildSync({ entryPoints: [source], outfile: compiled, sourcemap: true })
 
 function positionIn(file: string): string {
   const lines = readFileSync(file, 'utf8').split('\n')

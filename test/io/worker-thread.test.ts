@@ -15,15 +15,15 @@ import { WorkerThread } from '../../src/io/worker-thread.ts'
 import { until } from '../support/until.ts'
 import { whole } from '../support/whole.ts'
 
-const file = threadFile('records/recompression-thread.js')
+const file = threadFile('records/recompression-thread.ts')
 
 function programFile(t: Test, source: string): URL {
-  const program = `import { serveThread } from '${threadFile('io/serve-thread.js').href}'\n${source}`
+  const program = `import { serveThread } from '${threadFile('io/serve-thread.ts').href}'\n${source}`
   return pathToFileURL(`${t.testdir({ 'program.mjs': program })}/program.mjs`)
 }
 
 t.test('a thread without work does not keep the process alive', async (t) => {
-  const source = fileURLToPath(new URL('../../src/io/worker-thread.js', import.meta.url))
+  const source = fileURLToPath(new URL('../../src/io/worker-thread.ts', import.meta.url))
   const program = `
     import { WorkerThread } from ${JSON.stringify(source)}
     const thread = new WorkerThread(new URL(${JSON.stringify(file)}), 'test')
@@ -79,11 +79,11 @@ t.test('an outcome reaches its own task, also out of order or repeated', async (
 
 t.test('a thread that cannot start is reported once, with the cause', async (t) => {
   const failures: string[] = []
-  for (const program of [threadFile('missing.js'), programFile(t, "throw 'broken'")]) {
+  for (const program of [threadFile('missing.ts'), programFile(t, "throw 'broken'")]) {
     const thread = new WorkerThread(program, 'test', ({ message }) => failures.push(message))
     t.strictSame([await thread.run(1, []), await thread.run(2, []), thread.load], [null, null, Infinity])
   }
-  t.match(failures, whole([/missing.js is missing/, /^broken$/]))
+  t.match(failures, whole([/missing.ts is missing/, /^broken$/]))
 })
 
 t.test('a thread that is late gets no tasks until it has started', async (t) => {

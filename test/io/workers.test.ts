@@ -26,7 +26,7 @@ t.test('tasks run on a thread, and their errors keep class and fields', async (t
 
 t.test('tasks run inline in a world without threads, and when the program is missing', async (t) => {
   t.equal(await start(t, { clock: nodeWorld().clock }).run(program, 'threadId', null), 0)
-  t.equal(await start(t).run({ ...program, path: 'missing.js' }, 'threadId', null), 0)
+  t.equal(await start(t).run({ ...program, path: 'missing.ts' }, 'threadId', null), 0)
 })
 
 t.test('a program that cannot load on its thread runs inline, with one warning', async (t) => {
@@ -35,7 +35,7 @@ t.test('a program that cannot load on its thread runs inline, with one warning',
     t,
     nodeWorld((event) => events.push(event)),
   )
-  const unloadable = { ...program, path: '../test/io/unloadable-tasks.js' }
+  const unloadable = { ...program, path: '../test/io/unloadable-tasks.ts' }
   for (let tasks = 0; tasks < 2; tasks++) t.equal(await workers.run(unloadable, 'threadId', null), 0)
   t.match(events, whole([{ event: 'thread.failed', message: /sample.*a package is missing/ }]))
 })

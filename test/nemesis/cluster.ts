@@ -19,7 +19,7 @@ export interface ClusterOptions {
   readonly smallDisks?: { readonly nodes: readonly number[]; readonly mebibytes: number }
 }
 
-const steppedClock = new URL('./stepped-clock.js', import.meta.url).href
+const steppedClock = new URL('./stepped-clock.ts', import.meta.url).href
 
 export class NemesisCluster extends ProcessCluster {
   /** null on loopback. */

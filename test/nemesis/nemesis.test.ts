@@ -19,7 +19,7 @@ import type { Report } from './attack.ts'
 import { whyNot } from './faults.ts'
 import { whyNoNamespaces } from './namespaces.ts'
 
-const program = fileURLToPath(new URL('./nemesis.js', import.meta.url))
+const program = fileURLToPath(new URL('./nemesis.ts', import.meta.url))
 const everywhere = ['kill', 'kill-leader', 'term', 'pause-leader', 'kill-controller', 'damage']
 
 const absent = whyNoNamespaces()

@@ -2,7 +2,7 @@
 /** The command and the route report the same lag. */
 import t from 'tap'
 import { replayGroupOf } from '../../src/protocol/replay-marks.ts'
-import { send } from '../services/http/send.ts'
+import { send } from '../http/send.ts'
 import { whole } from '../support/whole.ts'
 import { clientFor, clusterFor } from '../testkit/embedded/fixture.ts'
 import { commandsFor, jsonLines } from '../tools/cli/executable.ts'

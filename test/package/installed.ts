@@ -84,7 +84,7 @@ export class Installation {
     for (const path of ['package.json', 'README.md', 'LICENSE', ...included]) {
       cpSync(join(root, path), join(copy, path), { recursive: true, filter })
     }
-    await exec(process.execPath, [join(root, 'build/scripts/commonjs.js'), copy])
+    await exec(process.execPath, [join(root, 'scripts/commonjs.ts'), copy])
     const { stdout } = await exec('npm', ['pack', '--silent', '--ignore-scripts'], { cwd: copy })
     symlinkSync(join(copy, stdout.trim()), this.tarball)
   }
@@ -92,7 +92,7 @@ export class Installation {
   /** Builds and packs lograft-client, and resolves with the path of its tarball. */
   async packClient(): Promise<string> {
     const cwd = this.newDirectory()
-    await exec(process.execPath, [join(root, 'build/scripts/client-package.js'), cwd])
+    await exec(process.execPath, [join(root, 'scripts/client-package.ts'), cwd])
     const { stdout } = await exec('npm', ['pack', '--silent', './lograft-client'], { cwd })
     return join(cwd, stdout.trim())
   }

@@ -14,6 +14,7 @@ import { startCluster } from '../../src/testkit/embedded/embedded.ts'
 import { toolsDirectory } from '../install/cache.ts'
 import { root } from '../runner/tiers.ts'
 import { temporaryDirectory } from '../security/tls/fixture.ts'
+import { built } from '../support/build.ts'
 import { environment } from '../support/processes.ts'
 import { until } from '../support/until.ts'
 import { whole } from '../support/whole.ts'
@@ -65,7 +66,7 @@ for (const [name, { command, refused }] of Object.entries(runtimes)) {
     const dataDir = mkdtempSync(join(tmpdir(), 'lograft-runtime-'))
     const flags = ['--json', '--port', '0', '--peer-port', '0', '--http-port', '0', '--data-dir', dataDir]
     const { child, lines, ended, logged } = start(command, [
-      join(root, 'build/bundle/cli/lograft.js'),
+      built('bundle/cli/lograft.js'),
       'start',
       ...flags,
     ])
@@ -90,7 +91,7 @@ for (const [name, { command, refused }] of Object.entries(runtimes)) {
 
   t.test(`${name} runs the child processes of --brokers`, { skip, timeout }, async (t) => {
     const flags = ['--json', '--port', '0', '--peer-port', '0', '--no-http', '--data-dir', t.testdir()]
-    const program = [join(root, 'build/bundle/cli/lograft.js'), 'start', '--brokers', '2', ...flags]
+    const program = [built('bundle/cli/lograft.js'), 'start', '--brokers', '2', ...flags]
     const { child, lines, ended } = start(command, program)
     const ready = await lines.next()
     child.kill('SIGTERM')
@@ -105,10 +106,6 @@ t.test('Bun refuses an RSA-PSS key with the reason', { skip, timeout }, async (t
     'ssl.keystore.password=store-secret',
   ].flatMap((setting) => ['--set', setting])
   const flags = ['--no-http', '--data-dir', temporaryDirectory(), ...settings]
-  const { ended } = start(runtimes.Bun.command, [
-    join(root, 'build/bundle/cli/lograft.js'),
-    'start',
-    ...flags,
-  ])
+  const { ended } = start(runtimes.Bun.command, [built('bundle/cli/lograft.js'), 'start', ...flags])
   t.match(await ended, { code: 1, stderr: /this runtime does not support the type of its key/ })
 })

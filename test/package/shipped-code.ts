@@ -23,7 +23,7 @@ export interface ShippedCode {
 const imports =
   /(?:^(?:import|export|\})[^"'\n]*?\bfrom |^import |\b(?:import|require\d*|load\d*\.resolve|loadNative)\(\s*)["']([^"'$]+)["']/gm
 /** Worker threads, the supervisor and the executable name a program relative to the bundle, or to their own file. */
-const threadPrograms = /["']([\w./-]+(?:-thread|host-broker|start-script)\.js)["']/g
+const threadPrograms = /["']([\w./-]+(?:-thread|host-broker|start-script)\.[jt]s)["']/g
 
 /** The Dockerfile runs these. */
 const imagePrograms = ['docker/entrypoint.js', 'docker/healthcheck.js', 'docker/write-code-cache.js']
@@ -53,7 +53,9 @@ export function shippedCode(directory: string): ShippedCode {
       } else if (!isBuiltin(specifier)) packages.add(/^(@[^/]+\/)?[^/]+/.exec(specifier)?.[0] ?? specifier)
     }
     for (const [, program = ''] of text.matchAll(threadPrograms)) {
-      const path = program.startsWith('.') ? join(dirname(file), program) : join('build/bundle', program)
+      const path = program.startsWith('.')
+        ? join(dirname(file), program)
+        : join('build/bundle', program.replace(/ts$/, 'js'))
       if (existsSync(join(directory, path))) reached.add(path)
     }
   }

@@ -1,11 +1,13 @@
 // @needs smoke node
 // @slow installs both packed packages, starts other test runners, and simulates a NestJS service with 200 seeds
 // @release
+
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { toolsDirectory } from '../install/cache.ts'
 import { root } from '../runner/tiers.ts'
+import { built } from '../support/build.ts'
 import { type Files, Installation, skip } from './installed.ts'
 import { application, fix, simulationTest, tests } from './nest-billing.ts'
 
@@ -20,7 +22,7 @@ const tools = join(toolsDirectory, 'node/node_modules')
 /** Compiles the project and runs a file of it. NestJS is copied, because it loads the kafkajs that is next to it. */
 function run(file: string, files: Files, kafkajs: 'drop-in' | 'original' = 'drop-in') {
   const installDropIn = [
-    `npm install --silent --no-audit "kafkajs@file:$(npm pack --silent '${join(root, 'build/kafkajs')}')"`,
+    `npm install --silent --no-audit "kafkajs@file:$(npm pack --silent '${built('kafkajs')}')"`,
     `cp -R '${tools}/@nestjs' node_modules`,
     `for name in $(ls '${tools}'); do [ -e node_modules/$name ] || ln -s '${tools}'/$name node_modules; done`,
   ]

@@ -19,15 +19,15 @@ function run(prelude: string, script: string) {
 }
 
 t.test('threads without address space are refused, and do not abort the process', async (t) => {
-  const script = `import { WorkerThread } from ${source('io/worker-thread.js')}
-    const file = new URL(${source('tools/cli/bench/sleeper-thread.js')})
+  const script = `import { WorkerThread } from ${source('io/worker-thread.ts')}
+    const file = new URL(${source('tools/cli/bench/sleeper-thread.ts')})
     const run = () => new WorkerThread(file, 'test', ({ message }) => console.log(message)).run(1, [])
     await Promise.all(Array.from({ length: 10 }, run))`
   t.match(run('ulimit -v 4000000', script), { status: 0, stdout: /ulimit -v/ })
 })
 
 t.test('zstd without address space is not called corrupt', async (t) => {
-  const script = `import { expandProduced } from ${source('records/codecs.js')}
+  const script = `import { expandProduced } from ${source('records/codecs.ts')}
     const bytes = Buffer.from('${compressZstd(Buffer.from('intact')).toString('hex')}', 'hex')
     console.log(String(expandProduced('zstd', bytes, 100).records))`
   for (const flags of ['', '--no-addons'])
@@ -35,7 +35,7 @@ t.test('zstd without address space is not called corrupt', async (t) => {
 })
 
 t.test("the log goes where pm2's cluster mode collects it", async (t) => {
-  const script = `import { BrokerLog } from ${source('tools/cli/broker-log.js')}
+  const script = `import { BrokerLog } from ${source('tools/cli/broker-log.ts')}
     process.stderr.write = (line) => process.stdout.write(line)
     const log = new BrokerLog('info')
     log.write({ level: 'info', event: 'figures', message: 'collected' })
@@ -44,7 +44,7 @@ t.test("the log goes where pm2's cluster mode collects it", async (t) => {
 })
 
 t.test('the brokers of a host serve HTTP after their chunks are gone', { timeout }, async (t) => {
-  const [root, copy] = [fileURLToPath(new URL('../../..', import.meta.url)), newDirectory(t)]
+  const [root, copy] = [fileURLToPath(new URL('../..', import.meta.url)), newDirectory(t)]
   for (const part of ['build/bundle', 'package.json'])
     cpSync(join(root, part), join(copy, part), {
       recursive: true,

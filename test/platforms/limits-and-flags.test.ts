@@ -12,12 +12,12 @@ const options = { timeout, skip: process.platform !== 'linux' && 'platform: the 
 const source = (path: string): string => JSON.stringify(new URL(`../../src/${path}`, import.meta.url))
 
 t.test('a thread survives a limit that leaves no address space for WebAssembly', options, async (t) => {
-  const program = `import { serveThread } from ${source('io/serve-thread.js')}
-    import { compress, expand } from ${source('records/codecs.js')}
+  const program = `import { serveThread } from ${source('io/serve-thread.ts')}
+    import { compress, expand } from ${source('records/codecs.ts')}
     serveThread((codec, respond) =>
       respond(expand(codec, compress(codec, Buffer.alloc(5000)), 5000).length))`
   const directory = t.testdir({ 'program.mjs': program })
-  const script = `import { WorkerThread } from ${source('io/worker-thread.js')}
+  const script = `import { WorkerThread } from ${source('io/worker-thread.ts')}
     const file = new URL('program.mjs', import.meta.url)
     const thread = new WorkerThread(file, 'test', ({ message }) => console.log(message))
     for (const codec of ['snappy', 'lz4', 'zstd']) console.log(await thread.run(codec, []))`
@@ -28,7 +28,7 @@ t.test('a thread survives a limit that leaves no address space for WebAssembly',
 
 t.test('checksums and decoders leave the address space to the heap', options, async (t) => {
   const script = `import { readFileSync } from 'node:fs'
-    import { Crc32cFold } from ${source('base/crc32c-fold.js')}
+    import { Crc32cFold } from ${source('base/crc32c-fold.ts')}
     const reservedKiB = () => /VmSize:\\s+(\\d+)/.exec(readFileSync('/proc/self/status', 'utf8'))[1]
     const before = reservedKiB()
     globalThis.fold = new Crc32cFold(new Int32Array(0))

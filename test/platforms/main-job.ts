@@ -2,7 +2,7 @@
  * What a user does with lograft, as one program that needs nothing but Node. Each step builds on the ones before it, and
  * the first failure ends the job. To try a new platform, build the checkout there and run:
  *
- *     node build/test/platforms/main-job.js EMPTY_DIRECTORY
+ *     node test/platforms/main-job.ts EMPTY_DIRECTORY
  */
 import assert from 'node:assert/strict'
 import { closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
@@ -15,7 +15,7 @@ import { until } from '../support/until.ts'
 import { patienceMs, type Service, Workspace } from './workspace.ts'
 
 const [directory] = process.argv.slice(2)
-assert(directory, 'usage: main-job.js EMPTY_DIRECTORY')
+assert(directory, 'usage: main-job.ts EMPTY_DIRECTORY')
 mkdirSync(directory, { recursive: true })
 assert.deepEqual(readdirSync(directory), [], `${directory} is not empty`)
 

@@ -21,7 +21,7 @@ const prelude = `
   cd "$HOME"
   mount --bind -o ro "$CHECKOUT" lograft
   export LOGRAFT_EXECUTABLE="$HOME/lograft/build/bundle/cli/lograft.js"
-  set -- lograft/build/test/platforms/main-job.js work`
+  set -- lograft/test/platforms/main-job.ts work`
 
 /**
  * Asserts that the job passes, and resolves with its output.
@@ -32,7 +32,7 @@ export async function runMainJob(
   script: string,
   variables: NodeJS.ProcessEnv = {},
 ): Promise<string> {
-  const CHECKOUT = fileURLToPath(new URL('../../..', import.meta.url))
+  const CHECKOUT = fileURLToPath(new URL('../..', import.meta.url))
   const shell = spawn('unshare', [...namespaces, 'sh', '-ec', `${prelude}\n${script}`], {
     cwd: newDirectory(t),
     env: { PATH: process.env.PATH, NODE: process.execPath, CHECKOUT, ...variables },

@@ -13,7 +13,7 @@ export interface Golden {
   readonly json: Record<string, unknown> | null
 }
 
-export const goldenDirectory = fileURLToPath(new URL('../../../test/protocol/golden/', import.meta.url))
+export const goldenDirectory = fileURLToPath(new URL('./golden/', import.meta.url))
 
 /** The keys of lograft's own APIs, which no other implementation has. */
 export const ownApisFrom = 30_000

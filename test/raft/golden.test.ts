@@ -7,7 +7,7 @@ import t from 'tap'
 import { expectedOutput } from '../support/expected-output.ts'
 import { replay } from './conversation.ts'
 
-const directory = new URL('../../../test/golden/', import.meta.url)
+const directory = new URL('../golden/', import.meta.url)
 
 for (const name of readdirSync(directory).filter((file) => /^raft-.*\.txt$/.test(file))) {
   t.test(name, async (t) => {

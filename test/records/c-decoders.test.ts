@@ -9,17 +9,17 @@ const run = (...args: string[]) => spawnSync(process.execPath, args, { encoding:
 t.test('Node has both native decoders', async (t) => {
   const program =
     'const { cZstd, cGzip } = require(process.argv[1]); [typeof cZstd()?.decode, typeof cGzip()].join()'
-  t.equal(run('-p', program, pathOf('../../src/records/c-decoders.js')).stdout, 'function,function\n')
+  t.equal(run('-p', program, pathOf('../../src/records/c-decoders.ts')).stdout, 'function,function\n')
 })
 
 t.test('the decoders that replace them without koffi pass the tests of produced payloads', async (t) => {
-  const { status, stdout, stderr } = run('--no-addons', pathOf('codecs-produced.test.js'))
+  const { status, stdout, stderr } = run('--no-addons', pathOf('codecs-produced.test.ts'))
   t.equal(status, 0, 'exit status', { stdout, stderr })
 })
 
 t.test('zstd is accepted with neither koffi nor WebAssembly', async (t) => {
   const program =
     "String(require(process.argv[1]).expandProduced('zstd', zlib.zstdCompressSync('abc'), 3).records)"
-  const module = pathOf('../../src/records/codecs.js')
+  const module = pathOf('../../src/records/codecs.ts')
   t.equal(run('--no-addons', '--jitless', '-p', program, module).stdout, 'abc\n')
 })

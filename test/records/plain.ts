@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { BatchBuilder, type BatchOptions } from '../../src/records/records.ts'
 
-const directory = new URL('../../../test/records/fixtures/', import.meta.url)
+const directory = new URL('./fixtures/', import.meta.url)
 
 export function fixture(name: string): Buffer {
   return readFileSync(new URL(name, directory))

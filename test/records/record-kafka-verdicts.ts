@@ -1,7 +1,7 @@
 /**
  * Sends the batches of unusual-batches.ts to a broker and prints its responses:
  *
- *     node build/test/records/record-kafka-verdicts.js HOST:PORT > test/records/fixtures/kafka-verdicts.json
+ *     node test/records/record-kafka-verdicts.ts HOST:PORT > test/records/fixtures/kafka-verdicts.json
  */
 import { Client } from '../../client/client.ts'
 import { Reader } from '../../src/base/bytes.ts'

@@ -10,7 +10,7 @@ import { newDirectory } from '../support/directory.ts'
 import { startBroker } from '../support/process-cluster.ts'
 
 /** The bundle starts a broker from one script, whose lazy modules no hook can see. */
-const executable = fileURLToPath(new URL('../../src/tools/cli/lograft.js', import.meta.url))
+const executable = fileURLToPath(new URL('../../src/tools/cli/lograft.ts', import.meta.url))
 
 const moduleOf = (source: string): string => `data:text/javascript,${encodeURIComponent(source)}`
 
@@ -45,6 +45,6 @@ t.test('a broker with a directory loads it, but not S3', async (t) => {
   const loaded = String(
     await loadedBy(t, { 'remote.log.storage.system.enable': true, 'lograft.remote.url': url }),
   )
-  t.match(loaded, 'remote-tier.js')
+  t.match(loaded, 'remote-tier.ts')
   t.notMatch(loaded, /stores\/s3\/|aws4/)
 })

@@ -18,7 +18,7 @@ const key = objectKey(prefix, { kind: 'records', baseOffset: 100, epoch: 4, id: 
 const storeOf = (bytes: Buffer) => ({
   get: async (_: string, into: Buffer, position: number) => bytes.subarray(position).copy(into),
 })
-const fixture = (name: string) => new URL(`../../../test/fixtures/remote-objects/${name}`, import.meta.url)
+const fixture = (name: string) => new URL(`../fixtures/remote-objects/${name}`, import.meta.url)
 
 /** Producer 5 aborts within the object, and producer 6 after it. */
 function sample(): { batches: Buffer[]; bytes: Buffer; range: RemoteRange } {

@@ -1,4 +1,4 @@
-/** What a test process gets, whether test/run.ts or `npx tap` starts it. */
+/** The environment of the processes that test/run.ts starts. */
 import { join } from 'node:path'
 import { withoutUserSettings } from '../support/user-settings.ts'
 import { root } from './tiers.ts'
@@ -7,8 +7,8 @@ import { root } from './tiers.ts'
 export const defaultTimeoutMs = 300_000
 
 export const environment: NodeJS.ProcessEnv = {
-  // Processes are started from the bundle: what users get is what is tested.
-  LOGRAFT_EXECUTABLE: join(root, 'build/bundle/cli/lograft.js'),
+  // The cache saves stripping the types in every process. Node checks each entry against the content of its source.
+  NODE_COMPILE_CACHE: join(root, 'build/compile-cache'),
   ...process.env,
   ...withoutUserSettings,
   // A test that lacks AWS credentials must fail, and not ask the machine's metadata service for them.

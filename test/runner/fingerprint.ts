@@ -1,8 +1,7 @@
 /** Identifies what a run tests. It reads the files, so it needs no git and notices changes that are not committed. */
 import { createHash } from 'node:crypto'
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { compiledPathOf } from './tiers.ts'
 
 /** Other entries of the root, such as `data` or the log of a run, decide no result. */
 const testedEntries = /^(\.ci|bench|client|docker|docs|examples|scripts|src|test|\w.*\.(json|md))$/
@@ -18,7 +17,7 @@ function sourcesOf(checkout: string, directory = ''): string[] {
 }
 
 export class Fingerprint {
-  /** Covers the sources, their compiled files (so that a stale build passes for nothing else), Node and the tests' variables. */
+  /** Covers the sources, Node and the tests' variables. */
   readonly id: string
   readonly #modifiedMs = new Map<string, number>()
 
@@ -28,12 +27,9 @@ export class Fingerprint {
       .map((entry) => entry.join('='))
     const hash = createHash('sha256').update([process.version, process.platform, ...variables.sort()].join())
     for (const source of sourcesOf(checkout).sort()) {
-      for (const name of source.endsWith('.ts') ? [source, compiledPathOf(source)] : [source]) {
-        const path = join(checkout, name)
-        if (!existsSync(path)) continue
-        if (name === source) this.#modifiedMs.set(path, statSync(path).mtimeMs)
-        hash.update(`\0${name}\0`).update(readFileSync(path))
-      }
+      const path = join(checkout, source)
+      this.#modifiedMs.set(path, statSync(path).mtimeMs)
+      hash.update(`\0${source}\0`).update(readFileSync(path))
     }
     this.id = hash.digest('hex').slice(0, 12)
   }

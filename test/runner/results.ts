@@ -1,6 +1,5 @@
 /** Turns the output of a test file into results of tests. A test is a `t.test` at the top level of its file. */
 import { type FinalResults, Parser, type Result } from 'tap-parser'
-import { withSourcePositions } from './source-positions.ts'
 import type { Output } from './test-process.ts'
 
 export interface TestResult {
@@ -70,7 +69,7 @@ export function resultsOf(unit: string, output: Output, skips: SkipPolicy): Unit
   return {
     unit,
     tests,
-    log: withSourcePositions(extrasOf(events).join('') + output.stderr),
+    log: extrasOf(events).join('') + output.stderr,
     durationMs: output.durationMs,
   }
 }
@@ -120,7 +119,7 @@ function failuresOf({ result, events = [] }: Point, parents: readonly string[]):
   const name = path.slice(1).join(' > ') || result.name
   // The stack starts with the same position as `at`.
   const diag = result.diag?.stack
-    ? { ...result.diag, at: undefined, stack: withSourcePositions(withoutTap(String(result.diag.stack))) }
+    ? { ...result.diag, at: undefined, stack: withoutTap(String(result.diag.stack)) }
     : result.diag
   return [Parser.stringify([['assert', { ok: false, name, diag }]])]
 }

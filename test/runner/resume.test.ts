@@ -5,7 +5,6 @@ import { once } from 'node:events'
 import {
   appendFileSync,
   cpSync,
-  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -25,28 +24,24 @@ function checkoutWith(t: Test, bodies: Record<string, string>) {
   const directory = mkdtempSync(join(root, 'build/resume-'))
   t.teardown(() => rmSync(directory, { recursive: true }))
   const pathOf = (name: string) => join(directory, name)
-  for (const name of [
-    'run.js',
-    'runner',
-    'support/checkout-files.js',
-    'support/units.js',
-    'support/user-settings.js',
-  ])
-    cpSync(join(root, 'build/test', name), pathOf(`build/test/${name}`), { recursive: true })
-  mkdirSync(pathOf('test'))
+  const support = ['build', 'checkout-files', 'units', 'user-settings'].map(
+    (name) => `test/support/${name}.ts`,
+  )
+  const filter = (path: string) => !path.endsWith('.test.ts')
+  for (const name of ['test/run.ts', 'test/runner', 'scripts/packages.ts', ...support])
+    cpSync(join(root, name), pathOf(name), { recursive: true, filter })
   for (const [name, body] of Object.entries(bodies)) {
     const source = `// @release
       import fs from 'node:fs'
       import t from 'tap'
       const ran = (unit) => fs.appendFileSync('ran', unit)
       const isRepaired = fs.existsSync('repaired')\n${body}`
-    for (const path of [`test/${name}.test.ts`, `build/test/${name}.test.js`])
-      writeFileSync(pathOf(path), source)
+    writeFileSync(pathOf(`test/${name}.test.ts`), source)
   }
   const start = (flag: string, variables = {}) => {
     writeFileSync(pathOf('ran'), '')
-    const env = { ...environment(), ...variables }
-    return spawn(process.execPath, [pathOf('build/test/run.js'), '--jobs=1', flag], { env })
+    const env = { ...environment(), LOGRAFT_TEST_BUILT: '1', ...variables }
+    return spawn(process.execPath, [pathOf('test/run.ts'), '--jobs=1', flag], { env })
   }
   const run = async (flag: string, variables = {}) => {
     const runner = start(flag, variables)
@@ -68,7 +63,7 @@ t.test('a killed run leaves no process, and resumes at the unit where it stopped
     a: `t.test('fails first', async (t) => { ran('a'); t.ok(isRepaired) })`,
     b: `// @units
       import { connect } from 'node:net'
-      import { selectedUnits } from './support/units.js'
+      import { selectedUnits } from './support/units.ts'
       for (const { name } of selectedUnits([{ name: '1' }, { name: '2' }, { name: '3' }]))
         t.test(name, async (t) => {
           ran(name)
@@ -100,17 +95,16 @@ t.test('a killed run leaves no process, and resumes at the unit where it stopped
   t.match(await run('--resume'), { code: 0, output: /^0 of 4 units.*\n4 passed, 0 failed\n$/s })
 })
 
-t.test('a result counts only for the same sources, build and seed', async (t) => {
+t.test('a result counts only for the same sources and seed', async (t) => {
   const { pathOf, run } = checkoutWith(t, { a: `t.test('a', async (t) => t.pass())` })
   t.match(await run('--resume'), { code: 0 })
   const notRun = { code: 1, output: '1 have not run' }
   t.match(await run('--status', { LOGRAFT_TEST_SEED: 'different' }), notRun)
-  for (const path of ['test/a.test.ts', 'build/test/a.test.js'].map(pathOf)) {
-    const original = readFileSync(path)
-    appendFileSync(path, '\n')
-    t.match(await run('--status'), notRun)
-    writeFileSync(path, original)
-  }
+  const path = pathOf('test/a.test.ts')
+  const original = readFileSync(path)
+  appendFileSync(path, '\n')
+  t.match(await run('--status'), notRun)
+  writeFileSync(path, original)
   t.match(await run('--status'), { code: 0 })
 })
 

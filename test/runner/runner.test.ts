@@ -3,7 +3,7 @@
 
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -11,7 +11,6 @@ import t from 'tap'
 import { until } from '../support/until.ts'
 import { Report } from './report.ts'
 import { resultsOf, type SkipPolicy } from './results.ts'
-import { withSourcePositions } from './source-positions.ts'
 import { type Output, runBatch, runTestProcess } from './test-process.ts'
 import { root } from './tiers.ts'
 
@@ -175,11 +174,4 @@ t.test('the tap command runs a test by the name of its source', async (t) => {
   const command = ['node_modules/tap/dist/esm/run.mjs', '--reporter=tap', 'test/base/uuid.test.ts']
   const { stdout } = await promisify(execFile)(process.execPath, command, { cwd: root })
   t.match(stdout, /^ {4}ok 1 - .*^ok 1 - test\/base\/uuid.test.ts/ms)
-})
-
-t.test('a stack trace is mapped to the sources', async (t) => {
-  const stack = withSourcePositions(new Error('marker').stack ?? '')
-  const line = Number(/\(test\/runner\/runner\.test\.ts:(\d+):\d+\)/.exec(stack)?.[1])
-  const source = readFileSync(join(root, 'test/runner/runner.test.ts'), 'utf8')
-  t.match(source.split('\n')[line - 1], "new Error('marker')")
 })

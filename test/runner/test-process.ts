@@ -24,8 +24,8 @@ const stderrKept = 64 * 1024
 export const endOfFile = 'lograft: end of file'
 /** In runs this short, inlining costs the optimizing compiler more CPU time than it saves. */
 const sharedFlags = ['--no-turbo-inlining']
-const sharedMain = fileURLToPath(new URL('shared-main.js', import.meta.url))
-export const isolatedMain = fileURLToPath(new URL('isolated-main.js', import.meta.url))
+const sharedMain = fileURLToPath(new URL('shared-main.ts', import.meta.url))
+export const isolatedMain = fileURLToPath(new URL('isolated-main.ts', import.meta.url))
 
 /** Each test process leads a process group, which the brokers and tools that it starts inherit. Windows has none. */
 const hasGroups = process.platform !== 'win32'

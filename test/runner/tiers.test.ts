@@ -26,7 +26,7 @@ t.test("CI tests the lz4 addon, whose failure the codec's fallback would hide", 
 })
 
 t.test('a file that is named runs in any tier', async (t) => {
-  t.match(findTests(['build/test/wire/go.test.js'], ['fast']), whole([{ path: 'test/wire/go.test.ts' }]))
+  t.match(findTests(['test/wire/go.test.ts'], ['fast']), whole([{ path: 'test/wire/go.test.ts' }]))
   t.throws(() => findTests(['test/absent']), /there is no test file or directory test\/absent/)
 })
 

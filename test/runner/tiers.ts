@@ -4,7 +4,7 @@ import { join, relative, resolve, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { pathsBelow } from '../support/checkout-files.ts'
 
-export const root = fileURLToPath(new URL('../../..', import.meta.url))
+export const root = fileURLToPath(new URL('../..', import.meta.url))
 
 /** `npm test` runs the first tier, .ci/run the first two, and `npm run test:all` all three. */
 export const tiers = ['fast', 'ci', 'release'] as const
@@ -49,9 +49,8 @@ export function testFileOf(path: string, source = readFileSync(join(root, path),
 }
 
 /**
- * Returns the tests at these paths. Sources are listed, not compiled files, because the compiler leaves its output behind
- * when a source is renamed.
- * @param paths files and directories, as sources or below `build`
+ * Returns the tests at these paths.
+ * @param paths files and directories
  * @param selected filters the files of directories; a file that is named runs in any tier
  * @throws when a path does not exist
  */
@@ -59,8 +58,6 @@ export function findTests(paths: readonly string[], selected: readonly Tier[] = 
   const fromRoot = (...parts: string[]) => relative(root, resolve(root, ...parts)).replaceAll(sep, '/')
   const files = paths.flatMap((given) => {
     const path = fromRoot(given)
-      .replace(/^build\//, '')
-      .replace(/\.js$/, '.ts')
     const stats = statSync(join(root, path), { throwIfNoEntry: false })
     if (stats === undefined) throw new Error(`there is no test file or directory ${given}`)
     if (!stats.isDirectory()) return [testFileOf(path)]
@@ -72,5 +69,3 @@ export function findTests(paths: readonly string[], selected: readonly Tier[] = 
   })
   return [...new Map(files.map((file) => [file.path, file])).values()]
 }
-
-export const compiledPathOf = (source: string): string => `build/${source.replace(/\.ts$/, '.js')}`

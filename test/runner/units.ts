@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { listFlag } from '../support/units.ts'
 import { environment } from './environment.ts'
-import { compiledPathOf, root, type TestFile, type Tier, tiers } from './tiers.ts'
+import { root, type TestFile, type Tier, tiers } from './tiers.ts'
 
 export interface Unit {
   readonly name: string
@@ -11,7 +11,7 @@ export interface Unit {
 }
 
 export function unitsOf(file: TestFile): Unit[] {
-  const script = compiledPathOf(file.path)
+  const script = file.path
   if (!file.hasUnits) return [{ name: file.path, file, command: [script] }]
   const listing = execFileSync(process.execPath, [script, listFlag], { cwd: root, env: environment })
   const parts: string[] = JSON.parse(listing.toString())

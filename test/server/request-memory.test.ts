@@ -8,9 +8,11 @@ import { turns } from './world.ts'
 
 /** A connection that reads requests and takes memory for them. */
 class ReadingConnection {
+  readonly memory: RequestMemory
   asked = 0
   mayRead: boolean
-  constructor(readonly memory: RequestMemory) {
+  constructor(memory: RequestMemory) {
+    this.memory = memory
     this.mayRead = memory.mayRead(this)
   }
   readAgain(): void {

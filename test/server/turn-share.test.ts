@@ -33,12 +33,11 @@ function begin(limits: { ms?: number; requests?: number; bytes?: number; allByte
 
 /** A client that always has another request to start. */
 class GreedyClient {
+  readonly onStart: () => void
   started = 0
   readonly share: TurnShare
-  constructor(
-    shareOf: (onResume: () => void) => TurnShare,
-    readonly onStart: () => void,
-  ) {
+  constructor(shareOf: (onResume: () => void) => TurnShare, onStart: () => void) {
+    this.onStart = onStart
     this.share = shareOf(() => this.startAll())
   }
   startAll(): void {

@@ -62,6 +62,7 @@ export class MemoryNet implements Net {
 }
 
 export class MemoryConnection implements Connection {
+  readonly remote: string
   onData: (chunk: Buffer) => void = () => {}
   readInto: () => Buffer | null = () => null
   onClose: (fault: Faulted | null) => void = () => {}
@@ -75,7 +76,9 @@ export class MemoryConnection implements Connection {
   #hasEnded = false
   #isClosed = false
 
-  constructor(readonly remote: string) {}
+  constructor(remote: string) {
+    this.remote = remote
+  }
 
   get isPaused(): boolean {
     return this.#isPaused

@@ -84,7 +84,7 @@ class Worker {
 
   constructor(bug: string | undefined) {
     this.bug = bug
-    this.#process = fork(fileURLToPath(new URL('./worker.js', import.meta.url)), [bug ?? ''], { execArgv })
+    this.#process = fork(fileURLToPath(new URL('./worker.ts', import.meta.url)), [bug ?? ''], { execArgv })
     this.#process.on('message', (message) => this.#settle?.resolve(message))
     this.#process.on('exit', (code) =>
       this.#settle?.reject(new Error(`a process ended with ${code} ('${bug}')`)),

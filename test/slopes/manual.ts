@@ -12,8 +12,8 @@ const silent = { log() {} }
 /** Turns a program into a function. Its imports of lograft refer to the modules that the tests use. */
 async function compile(code: string, { http }: Stage): Promise<Example> {
   const urlOf = (name: string): string => {
-    if (name === 'lograft') return import.meta.resolve('../../src/testkit/embedded/embedded.js')
-    return import.meta.resolve(name.replace(/^lograft\/((?:.*\/)?(.*))/, '../../$1/$2.js'))
+    if (name === 'lograft') return import.meta.resolve('../../src/testkit/embedded/embedded.ts')
+    return import.meta.resolve(name.replace(/^lograft\/((?:.*\/)?(.*))/, '../../$1/$2.ts'))
   }
   const imports = [...code.matchAll(/^(import .* from) '(.*)'$/gm)].map(
     ([, start, name = '']) => `${start} ${JSON.stringify(urlOf(name))}`,

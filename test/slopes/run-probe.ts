@@ -27,7 +27,7 @@ export const timeoutMs = 3_600_000
 /** Carries the plan out in a new process, in which `edits` change the broker. */
 export async function* runProbe(t: Test, plan: Plan, edits: readonly Edit[] = []): AsyncGenerator<Result> {
   const args = [
-    fileURLToPath(new URL('./probe.js', import.meta.url)),
+    fileURLToPath(new URL('./probe.ts', import.meta.url)),
     JSON.stringify([plan, newDirectory(t), edits]),
   ]
   const child = spawn(process.execPath, [...flags, ...args], {

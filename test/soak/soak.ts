@@ -1,13 +1,15 @@
 /** `npm run soak`: three broker processes under steady work for hours. See docs/internals/testing.md#leaks. */
+
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { fileURLToPath, pathToFileURL } from 'node:url'
+import { pathToFileURL } from 'node:url'
 import { inspect } from 'node:util'
 import { callHttp } from '../slopes/operations.ts'
 import { argumentsOf, exitWithUsage } from '../support/arguments.ts'
 import type { BrokerProcess } from '../support/broker-process.ts'
+import { bundledExecutable } from '../support/build.ts'
 import { demotionsOf } from '../support/demotions.ts'
 import { kafkaJars } from '../support/java.ts'
 import { ProcessCluster } from '../support/process-cluster.ts'
@@ -50,7 +52,7 @@ const cluster = new ProcessCluster({
   count: 3,
   http: true,
   readyWithinMs: 120_000,
-  executable: fileURLToPath(new URL('../../bundle/cli/lograft.js', import.meta.url)),
+  executable: bundledExecutable(),
   nodeFlags: [
     '--max-old-space-size=512',
     '--expose-gc',
@@ -58,7 +60,7 @@ const cluster = new ProcessCluster({
     '--no-opt',
     '--no-maglev',
     '--no-sparkplug',
-    `--import=${import.meta.resolve('./broker-probe.js')}`,
+    `--import=${import.meta.resolve('./broker-probe.ts')}`,
   ],
   settings: {
     'log.retention.ms': expiryMs,

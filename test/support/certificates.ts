@@ -15,7 +15,7 @@ import {
   type CertificateOptions,
   certificatePem,
 } from '../../src/testkit/embedded/security/certificate-issuer.ts'
-import { keyStore, trustStore } from './pkcs12.js'
+import { keyStore, trustStore } from './pkcs12.ts'
 
 export type { CertificateOptions }
 

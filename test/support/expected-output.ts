@@ -1,7 +1,7 @@
 /** Files with the output that tests expect. `LOGRAFT_RECORD=1` makes the tests write them again. */
 import { readFileSync, writeFileSync } from 'node:fs'
 
-const fixtures = new URL('../../../test/fixtures/', import.meta.url)
+const fixtures = new URL('../fixtures/', import.meta.url)
 
 /**
  * Returns the expected output that is stored in `file`. With `LOGRAFT_RECORD=1`, first writes `actual` to the file.

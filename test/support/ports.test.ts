@@ -6,7 +6,7 @@ import { freePort, freePortsAt, reservePorts } from './ports.ts'
 
 t.test('a port is reserved for another process until that is killed', async (t) => {
   const program = `
-    import { freePort } from ${JSON.stringify(new URL('ports.js', import.meta.url).href)}
+    import { freePort } from ${JSON.stringify(new URL('ports.ts', import.meta.url).href)}
     process.stdout.write(String(await freePort()))
     process.stdin.resume()
   `

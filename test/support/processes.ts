@@ -6,9 +6,9 @@ import { createInterface, type Interface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { withoutUserSettings } from './user-settings.ts'
 
-/** The `lograft` command. By default it is the bundle, which users get. */
+/** The `lograft` command. The runner replaces the source with the bundle for the slower tiers. */
 export const executable =
-  process.env.LOGRAFT_EXECUTABLE ?? fileURLToPath(new URL('../../bundle/cli/lograft.js', import.meta.url))
+  process.env.LOGRAFT_EXECUTABLE ?? fileURLToPath(new URL('../../src/tools/cli/lograft.ts', import.meta.url))
 
 /** The environment of this process without tap's variables and the developer's contexts. */
 export const environment = (): NodeJS.ProcessEnv =>

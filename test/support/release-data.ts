@@ -6,7 +6,7 @@ import { extractSync } from 'tar'
 import { newDirectory } from './directory.ts'
 import type { Owner } from './process-cluster.ts'
 
-const archives = fileURLToPath(new URL('../../../test/fixtures/releases/', import.meta.url))
+const archives = fileURLToPath(new URL('../fixtures/releases/', import.meta.url))
 
 /** Unpacks one directory of a release's archive, and returns its path. The copy is removed with the test. */
 export function unpack(owner: Owner, commit: string, name: string): string {

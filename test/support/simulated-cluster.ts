@@ -34,14 +34,17 @@ export type NodeEvent = BrokerEvent & { readonly node: number }
 
 /** The machines of a cluster, each of which is created when it is first named. */
 export abstract class Machines<C extends Clock> {
+  readonly clock: C
+  readonly net: SimNet
+  protected readonly random: SeededRandom
   readonly events: NodeEvent[] = []
   readonly #machines = new Map<number, Machine>()
 
-  constructor(
-    readonly clock: C,
-    readonly net: SimNet,
-    protected readonly random: SeededRandom,
-  ) {}
+  constructor(clock: C, net: SimNet, random: SeededRandom) {
+    this.clock = clock
+    this.net = net
+    this.random = random
+  }
 
   protected abstract optionsOf(
     id: number,

@@ -10,7 +10,7 @@ export const withoutUserSettings: NodeJS.ProcessEnv = {
   SCHEMA_REGISTRY_URL: undefined,
   LOGRAFT_CONTEXT: undefined,
   LOGRAFT_RUN_ADDRESSES: undefined,
-  XDG_CONFIG_HOME: fileURLToPath(new URL('../../config-home', import.meta.url)),
+  XDG_CONFIG_HOME: fileURLToPath(new URL('../../build/config-home', import.meta.url)),
   // Go keeps its settings, such as the location of its modules, in the directory that is replaced here.
   ...(process.platform === 'linux' && { GOENV: GOENV ?? join(XDG_CONFIG_HOME, 'go/env') }),
 }

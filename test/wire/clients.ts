@@ -9,7 +9,7 @@ import { environment } from '../support/processes.ts'
 
 /** Debian's own interpreter is the one that sees python3-kafka and python3-confluent-kafka. */
 export const PYTHON = existsSync('/usr/bin/python3') ? '/usr/bin/python3' : 'python3'
-const scripts = fileURLToPath(new URL('../../../test/wire/python/', import.meta.url))
+const scripts = fileURLToPath(new URL('./python/', import.meta.url))
 const programs = fileURLToPath(new URL('./', import.meta.url))
 
 const packages = {
@@ -129,7 +129,7 @@ export class Peer<Event extends { event: string }> {
   }
 
   static node<E extends { event: string }>(program: string, args: object): Peer<E> {
-    return new Peer<E>(process.execPath, [`${programs}${program}.js`, JSON.stringify(args)])
+    return new Peer<E>(process.execPath, [`${programs}${program}.ts`, JSON.stringify(args)])
   }
 
   get ended(): boolean {

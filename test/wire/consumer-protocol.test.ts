@@ -17,7 +17,7 @@ t.setTimeout(4 * patienceMs)
 const { LOGRAFT_PYTHON: python = join(toolsDirectory, 'python/bin/python') } = process.env
 const skip = kafkaJars.skip || (!existsSync(python) && notInstalled('confluent-kafka'))
 const options = { skip, timeout: 2 * patienceMs }
-const source = (path: string) => fileURLToPath(new URL(`../../../test/wire/${path}`, import.meta.url))
+const source = (path: string) => fileURLToPath(new URL(`./${path}`, import.meta.url))
 
 /** The name of both the group and its topic. */
 const group = 'orders'

@@ -29,7 +29,7 @@ for (const compression of codecs) {
 }
 
 async function javaDigest(): Promise<unknown> {
-  const source = fileURLToPath(new URL('../../../test/wire/java/Digest.java', import.meta.url))
+  const source = fileURLToPath(new URL('./java/Digest.java', import.meta.url))
   const { stdout } = await run('java', [
     ...shortRunFlags,
     '-cp',

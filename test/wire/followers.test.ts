@@ -20,7 +20,7 @@ interface Reader {
 const noGo = spawnSync('go', ['version']).status !== 0 && notInstalled('Go')
 const goProgram = join(t.testdir(), 'clients')
 if (!noGo) {
-  const source = fileURLToPath(new URL('../../../test/wire/go', import.meta.url))
+  const source = fileURLToPath(new URL('./go', import.meta.url))
   await run('go', ['-C', source, 'build', '-buildvcs=false', '-o', goProgram, '.'], { timeoutMs: 240_000 })
 }
 const go = (library: string): Reader => ({

@@ -23,7 +23,7 @@ interface GoRecord {
 const skip = spawnSync('go', ['version']).status !== 0 && notInstalled('Go')
 const program = join(t.testdir(), 'clients')
 if (!skip) {
-  const source = fileURLToPath(new URL('../../../test/wire/go', import.meta.url))
+  const source = fileURLToPath(new URL('./go', import.meta.url))
   await run('go', ['-C', source, 'build', '-buildvcs=false', '-o', program, '.'], { timeoutMs: 240_000 })
 }
 

@@ -15,7 +15,7 @@ import { whole } from '../support/whole.ts'
 import { commandsFor, lograft } from '../tools/cli/executable.ts'
 import { missing, Peer } from './clients.ts'
 
-const positions = fileURLToPath(new URL('../../../test/wire/java/Positions.java', import.meta.url))
+const positions = fileURLToPath(new URL('./java/Positions.java', import.meta.url))
 const schema = '{"type":"record","name":"Order","fields":[{"name":"id","type":"long"}]}'
 const skip = kafkaJars.skip || missing('confluent_kafka')
 

@@ -142,7 +142,7 @@ for (const nodes of [1, 3]) {
       async (t) => {
         const { bootstrap, client, producer } = await start(t, nodes, ['source', 'target'])
         const checkpoints = newDirectory(t)
-        const job = fileURLToPath(new URL('../../../test/wire/java/FlinkCopy.java', import.meta.url))
+        const job = fileURLToPath(new URL('./java/FlinkCopy.java', import.meta.url))
         const properties = {
           'bootstrap.servers': bootstrap,
           naming,

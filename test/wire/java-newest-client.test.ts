@@ -6,7 +6,7 @@ import { nextKafkaJars, patienceMs } from '../support/java.ts'
 import { whole } from '../support/whole.ts'
 
 t.setTimeout(2 * patienceMs)
-const source = fileURLToPath(new URL('../../../test/wire/java/NewestClient.java', import.meta.url))
+const source = fileURLToPath(new URL('./java/NewestClient.java', import.meta.url))
 
 t.test('the Java client of Kafka 4.4', { skip: nextKafkaJars.skip, timeout: 2 * patienceMs }, async (t) => {
   const cluster = await startCluster({ nodes: 3 })

@@ -13,7 +13,7 @@ import { startApacheKafka } from '../support/kafka.ts'
 
 t.setTimeout(3 * patienceMs)
 
-const source = (name: string) => fileURLToPath(new URL(`../../../test/wire/java/${name}`, import.meta.url))
+const source = (name: string) => fileURLToPath(new URL(`./java/${name}`, import.meta.url))
 const settings = {
   'group.share.min.record.lock.duration.ms': 1000,
   'group.share.min.heartbeat.interval.ms': 200,

@@ -9,7 +9,7 @@ import { clusterFor } from '../testkit/embedded/fixture.ts'
 import { run } from './clients.ts'
 
 const { LOGRAFT_PYTHON: python = join(toolsDirectory, 'python/bin/python') } = process.env
-const script = fileURLToPath(new URL('../../../test/wire/python/recreate.py', import.meta.url))
+const script = fileURLToPath(new URL('./python/recreate.py', import.meta.url))
 const skip = !existsSync(python) && notInstalled('confluent-kafka')
 
 t.test(

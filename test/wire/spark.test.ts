@@ -11,7 +11,7 @@ const timeout = 10 * patienceMs
 t.setTimeout(timeout)
 
 const options = { skip: sparkJars.skip, timeout }
-const queries = fileURLToPath(new URL('../../../test/wire/java/SparkQueries.java', import.meta.url))
+const queries = fileURLToPath(new URL('./java/SparkQueries.java', import.meta.url))
 
 // Spark's sink has no transactions. It repeats no record because its producer is idempotent, and no task may fail.
 t.test('a query copies each record once, through broker kills', options, async (t) => {

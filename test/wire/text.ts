@@ -12,7 +12,7 @@ export interface Line {
 const LINE_BYTES_MAX = 8192
 const roots = [
   '/usr/share/common-licenses',
-  fileURLToPath(new URL('../../../node_modules', import.meta.url)),
+  fileURLToPath(new URL('../../node_modules', import.meta.url)),
   '/usr/lib/python3',
 ]
 

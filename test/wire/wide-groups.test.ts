@@ -17,7 +17,7 @@ t.setTimeout(8 * patienceMs)
 
 const { LOGRAFT_PYTHON: python = join(toolsDirectory, 'python/bin/python') } = process.env
 const skip = kafkaJars.skip || (!existsSync(python) && notInstalled('confluent-kafka'))
-const source = (path: string) => fileURLToPath(new URL(`../../../test/wire/${path}`, import.meta.url))
+const source = (path: string) => fileURLToPath(new URL(`./${path}`, import.meta.url))
 
 const oneGiB = [
   '--max-old-space-size=512',

@@ -48,17 +48,20 @@ export interface ActiveFetch {
 }
 
 export class SessionEntry implements PartitionWatcher {
+  readonly session: FetchSession
+  readonly topic: SessionTopic
+  requested: PartitionToFetch
   /** What the consumer was last sent, without the records; null when the next response must include this partition. */
   reported: (FetchedPartition & ReportedOffsets) | null = null
   /** The session's epoch at the last `replace` that listed this partition. */
   listedEpoch = 0
   #watched: Watchable | null = null
 
-  constructor(
-    readonly session: FetchSession,
-    readonly topic: SessionTopic,
-    public requested: PartitionToFetch,
-  ) {}
+  constructor(session: FetchSession, topic: SessionTopic, requested: PartitionToFetch) {
+    this.session = session
+    this.topic = topic
+    this.requested = requested
+  }
 
   /** The partition's byte limit; at least 1, because the first batch is returned whatever the limits are. */
   get bytesMax(): number {
@@ -78,6 +81,8 @@ export class SessionEntry implements PartitionWatcher {
 }
 
 export class FetchSession {
+  readonly principal: string
+  readonly usesTopicIds: boolean
   /** The epoch of the next request. */
   epoch = 1
   isClosed = false
@@ -90,10 +95,10 @@ export class FetchSession {
   #conditions: FetchConditions | null = null
   #fetch: ActiveFetch | null = null
 
-  constructor(
-    readonly principal: string,
-    readonly usesTopicIds: boolean,
-  ) {}
+  constructor(principal: string, usesTopicIds: boolean) {
+    this.principal = principal
+    this.usesTopicIds = usesTopicIds
+  }
 
   /** The number of partitions. */
   get size(): number {

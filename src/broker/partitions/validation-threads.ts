@@ -39,6 +39,6 @@ export function validationThreads(
     })
   return Array.from(
     { length: count },
-    () => new WorkerThread(threadFile('records/validation-thread.js'), 'lograft-validation', onFailure),
+    () => new WorkerThread(threadFile('records/validation-thread.ts'), 'lograft-validation', onFailure),
   )
 }

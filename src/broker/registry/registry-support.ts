@@ -1,4 +1,4 @@
-/** The broker's side of `RegistryHost` (src/services/registry/host.ts). */
+/** The broker's side of `RegistryHost` (src/registry/host.ts). */
 import { releaseAll } from '../../base/buffer-pool.ts'
 import { Faulted, Refused } from '../../base/errors.ts'
 import type { LoopBudget } from '../../io/loop-budget.ts'

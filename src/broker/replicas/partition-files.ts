@@ -14,6 +14,8 @@ import type { RunnerContext } from './runner-context.ts'
 import { compareLogs, type LogCopy, orphanOn } from './stranded-quorum.ts'
 
 export class PartitionFiles {
+  readonly topicId: string
+  readonly index: number
   /** See `Facts`. */
   stored: readonly number[] = []
   /** The copies of the partition that were in `orphans/` at the start. */
@@ -22,11 +24,9 @@ export class PartitionFiles {
   opened = -1
   readonly #context: RunnerContext
 
-  constructor(
-    context: RunnerContext,
-    readonly topicId: string,
-    readonly index: number,
-  ) {
+  constructor(context: RunnerContext, topicId: string, index: number) {
+    this.topicId = topicId
+    this.index = index
     this.#context = context
   }
 

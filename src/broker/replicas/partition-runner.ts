@@ -52,6 +52,8 @@ const retiredReason =
   'its replica here was deleted by a reassignment that is missing from the restored metadata'
 
 export class PartitionRunner {
+  readonly topicId: string
+  readonly index: number
   readonly files: PartitionFiles
   #reportedLost: readonly number[] = []
   #lostRevision = -1
@@ -82,11 +84,9 @@ export class PartitionRunner {
    */
   #isShortageReported = false
 
-  constructor(
-    context: RunnerContext,
-    readonly topicId: string,
-    readonly index: number,
-  ) {
+  constructor(context: RunnerContext, topicId: string, index: number) {
+    this.topicId = topicId
+    this.index = index
     this.#context = context
     this.files = new PartitionFiles(context, topicId, index)
   }

@@ -43,6 +43,10 @@ function isBrokerEntry(name: string): boolean {
 }
 
 export class DataDirectory {
+  readonly path: string
+  readonly standings: StandingStore
+  /** Identifies this run of the broker. It is never stored, so a copy of the directory does not share it. */
+  readonly runId: string
   readonly #world: Pick<World, 'disk' | 'clock'>
   readonly #disk: Disk
   readonly #lock: { release(): void }
@@ -58,13 +62,15 @@ export class DataDirectory {
 
   private constructor(
     world: Pick<World, 'disk' | 'clock'>,
-    readonly path: string,
+    path: string,
     lock: { release(): void },
     identity: DirectoryIdentity,
-    readonly standings: StandingStore,
-    /** Identifies this run of the broker. It is never stored, so a copy of the directory does not share it. */
-    readonly runId: string,
+    standings: StandingStore,
+    runId: string,
   ) {
+    this.path = path
+    this.standings = standings
+    this.runId = runId
     const { disk } = world
     this.#world = world
     this.#disk = disk

@@ -13,7 +13,7 @@ const threadCount = 2
 export function prefetchPartitions(threads: Threads | undefined, directories: readonly string[]): () => void {
   if (threads === undefined || directories.length < partitionsMin) return () => {}
   const started = Array.from({ length: threadCount }, (_, share) => {
-    const thread = threads.create<PrefetchTask, number>('io/prefetch-thread.js', 'prefetch')
+    const thread = threads.create<PrefetchTask, number>('io/prefetch-thread.ts', 'prefetch')
     const task = { directories: directories.filter((_, at) => at % threadCount === share) }
     void thread.run(task, []).then(() => thread.close())
     return thread

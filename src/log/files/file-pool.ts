@@ -254,6 +254,7 @@ class ClockRing {
 }
 
 class PooledFile implements File {
+  readonly purpose: WritePurpose | undefined
   path: string
   readonly #pool: FilePool
   mode: 'read' | 'write' | 'create'
@@ -274,8 +275,9 @@ class PooledFile implements File {
     pool: FilePool,
     path: string,
     mode: 'read' | 'write' | 'create',
-    readonly purpose: WritePurpose | undefined,
+    purpose: WritePurpose | undefined,
   ) {
+    this.purpose = purpose
     this.#pool = pool
     this.path = path
     this.mode = mode

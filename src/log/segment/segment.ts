@@ -553,13 +553,18 @@ export class Segment implements SegmentSummary {
  * the rebuilding of an index share it, so that they agree.
  */
 export class SegmentTotals {
-  constructor(
-    public endOffset: number,
-    public bytes = 0,
-    public maxTimestamp = -1,
-    /** Bytes since the last index entry. */
-    public unindexedBytes = 0,
-  ) {}
+  endOffset: number
+  bytes: number
+  maxTimestamp: number
+  /** Bytes since the last index entry. */
+  unindexedBytes: number
+
+  constructor(endOffset: number, bytes = 0, maxTimestamp = -1, unindexedBytes = 0) {
+    this.endOffset = endOffset
+    this.bytes = bytes
+    this.maxTimestamp = maxTimestamp
+    this.unindexedBytes = unindexedBytes
+  }
 
   /** Adds the next batch, which begins `at` in `buffer`. */
   add(buffer: Buffer, at: number, indexIntervalBytes: number, onEntry: OnIndexEntry): void {
@@ -685,13 +690,13 @@ export function isDamage(error: unknown): error is Faulted {
 
 /** The bytes of a segment at or shortly after `position` are wrong, missing or unreadable. A peer may have them. */
 export class SegmentDamaged extends Faulted {
-  constructor(
-    readonly path: string,
-    readonly position: number,
-    detail: string,
-    cause?: unknown,
-  ) {
+  readonly path: string
+  readonly position: number
+
+  constructor(path: string, position: number, detail: string, cause?: unknown) {
     super('bytes', `${path} at ${position}: ${detail}`, cause === undefined ? undefined : { cause })
+    this.path = path
+    this.position = position
   }
 }
 

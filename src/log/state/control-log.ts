@@ -23,6 +23,13 @@ import type { ManifestState } from './manifest.ts'
 const compactBytesMin = 4096
 
 export class ControlLog {
+  readonly tornBytes: number
+  /**
+   * The Raft log position after the last entry in the loaded file. If the log's recovery point has reached this
+   * position, the whole file is known to be synced.
+   * The value is Infinity if the last entry has no position, for example an entry that records a truncation.
+   */
+  readonly loadedEnd: number
   readonly controlEntries: ControlEntries
   readonly #options: LogFiles
   readonly #path: string
@@ -43,14 +50,11 @@ export class ControlLog {
     options: LogFiles,
     controlEntries: ControlEntries,
     bytes: number,
-    readonly tornBytes: number,
-    /**
-     * The Raft log position after the last entry in the loaded file. If the log's recovery point has reached this
-     * position, the whole file is known to be synced.
-     * The value is Infinity if the last entry has no position, for example an entry that records a truncation.
-     */
-    readonly loadedEnd: number,
+    tornBytes: number,
+    loadedEnd: number,
   ) {
+    this.tornBytes = tornBytes
+    this.loadedEnd = loadedEnd
     this.#options = options
     this.#path = `${options.directory}/${journalName}`
     this.#file = options.files.open(this.#path, 'create', 'control')

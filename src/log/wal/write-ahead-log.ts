@@ -37,6 +37,9 @@ export interface WriteAheadLogOptions extends WalGrowth, RingWorld {
 
 /** Consecutive records of one log. */
 export class WalRun {
+  readonly name: string
+  readonly encodedName: Buffer
+  readonly start: number
   readonly #onChange: () => void
   /** The positions after its last record, and after its last durable record. */
   end: number
@@ -44,12 +47,10 @@ export class WalRun {
   /** Whether the log has stopped relying on this run's records that are not committed yet. */
   isAbandoned = false
 
-  constructor(
-    readonly name: string,
-    readonly encodedName: Buffer,
-    readonly start: number,
-    onChange: () => void,
-  ) {
+  constructor(name: string, encodedName: Buffer, start: number, onChange: () => void) {
+    this.name = name
+    this.encodedName = encodedName
+    this.start = start
     this.#onChange = onChange
     this.end = this.committedEnd = start
   }

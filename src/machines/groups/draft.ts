@@ -17,15 +17,15 @@ export type GroupDecision = Decision<GroupChange, GroupVolatile, GroupReplies>
 export type GroupReply = GroupReplies[keyof GroupReplies]
 
 export class Draft {
+  readonly now: Now
+  readonly settings: GroupSettings
   readonly group: Group
   readonly #changes: GroupChange[] = []
   readonly #replies: ReplyTo<GroupReply>[] = []
 
-  constructor(
-    group: Readonly<Group>,
-    readonly now: Now,
-    readonly settings: GroupSettings,
-  ) {
+  constructor(group: Readonly<Group>, now: Now, settings: GroupSettings) {
+    this.now = now
+    this.settings = settings
     this.group = copyOf(group)
   }
 

@@ -3,8 +3,8 @@
  * same plan as `lograft apply`, but needs neither a port nor credentials.
  */
 import { brokerPrincipal } from '../../base/request-origin.ts'
-import type { Gateway } from '../../services/gateway/gateway.ts'
-import { GatewayClient } from '../../services/gateway/gateway-client.ts'
+import type { Gateway } from '../../gateway/gateway.ts'
+import { GatewayClient } from '../../gateway/gateway-client.ts'
 import { OperationFailed } from '../errors.ts'
 import type { ClusterDeclaration } from './declaration.ts'
 import { executePlan } from './execute-plan.ts'

@@ -4,13 +4,7 @@ import { parseChoice } from '../../base/choices.ts'
 import { messageOf } from '../../base/errors.ts'
 import { hintFor } from '../../config/name-hints.ts'
 import type { Disk } from '../../io/world.ts'
-import {
-  InvalidRecord,
-  objectOf,
-  type Part,
-  recordMembers,
-  type Written,
-} from '../../services/notation/members.ts'
+import { InvalidRecord, objectOf, type Part, recordMembers, type Written } from '../../notation/members.ts'
 import {
   type ContentDefaults,
   type DecodedContent,
@@ -18,9 +12,9 @@ import {
   type ParsedRecord,
   parseJsonRecord,
   serializeContent,
-} from '../../services/notation/parse-record.ts'
-import { RecordLines } from '../../services/notation/split-records.ts'
-import type { ValueCodec } from '../../services/registry/value-codec.ts'
+} from '../../notation/parse-record.ts'
+import { RecordLines } from '../../notation/split-records.ts'
+import type { ValueCodec } from '../../registry/value-codec.ts'
 import { DeclarationError, type FileLine } from './declaration-error.ts'
 import { besideFile, readDeclaredFile } from './declared-files.ts'
 import { YamlFields } from './yaml-fields.ts'

@@ -5,9 +5,9 @@ import {
   type Part,
   recordMembers,
   type Written,
-} from '../../services/notation/members.ts'
-import { JsonSpan } from '../../services/registry/json-span.ts'
-import { type Json, type JsonObject, parseMarked } from '../../services/registry/json-text.ts'
+} from '../../notation/members.ts'
+import { JsonSpan } from '../../registry/json-span.ts'
+import { type Json, type JsonObject, parseMarked } from '../../registry/json-text.ts'
 import { YamlFields } from './yaml-fields.ts'
 import { type YamlValue, yamlToJson } from './yaml-tree.ts'
 

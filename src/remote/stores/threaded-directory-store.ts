@@ -53,7 +53,7 @@ export class ThreadedDirectoryStore implements StoreCalls {
 
   constructor(world: Pick<World, 'disk' | 'clock' | 'random'>, threads: Threads, url: string, root: string) {
     const lane = (name: string): Lane => ({
-      thread: threads.create('remote/stores/directory-thread.js', name),
+      thread: threads.create('remote/stores/directory-thread.ts', name),
       pending: new Set(),
     })
     this.url = url

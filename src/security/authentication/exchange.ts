@@ -20,16 +20,16 @@ export interface SaslExchange {
 }
 
 export class CredentialsRejected extends Refused {
+  readonly reason: string
+
   /**
    * @param reason for the broker's log only. It never quotes what the client has sent, except the name of a user who
    *   exists: an unknown name may be a password that was typed into the wrong field.
    * @param detail for the client; '' stands for Kafka's general message about invalid credentials
    */
-  constructor(
-    readonly reason: string,
-    detail = '',
-  ) {
+  constructor(reason: string, detail = '') {
     super('SASL_AUTHENTICATION_FAILED', detail)
+    this.reason = reason
   }
 }
 

@@ -12,8 +12,11 @@ export interface StoreContent {
 
 export class WrongPassword extends Error {
   override name = 'WrongPassword'
-  constructor(readonly of: 'store' | 'key') {
+  readonly of: 'store' | 'key'
+
+  constructor(of: 'store' | 'key') {
     super(`the password of the ${of} is wrong`)
+    this.of = of
   }
 }
 

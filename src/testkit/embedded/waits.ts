@@ -25,14 +25,13 @@ const checkMsMin = 1000
 /** A condition of the cluster did not come true in time. */
 export class ClusterTimeout extends Error {
   override name = 'ClusterTimeout'
+  readonly pending: readonly string[]
+
   /** @param pending what was still awaited, one sentence each */
-  constructor(
-    method: string,
-    timeoutMs: number,
-    readonly pending: readonly string[],
-  ) {
+  constructor(method: string, timeoutMs: number, pending: readonly string[]) {
     const shown = pending.length > 20 ? [...pending.slice(0, 20), `and ${pending.length - 20} more`] : pending
     super(`${method} timed out after ${timeoutMs} ms: ${shown.join('; ')}`)
+    this.pending = pending
   }
 }
 

@@ -155,6 +155,8 @@ class Stream {
 }
 
 export class SimConnection implements Connection {
+  readonly machine: string
+  readonly remote: string
   onData: (chunk: Buffer) => void = () => {}
   readInto: () => Buffer | null = () => null
   onClose: (fault: Faulted | null) => void = () => {}
@@ -176,10 +178,12 @@ export class SimConnection implements Connection {
 
   /** @param machine the address of the machine that this end belongs to */
   constructor(
-    readonly machine: string,
-    readonly remote: string,
+    machine: string,
+    remote: string,
     options: { clock: Clock; random: SeededRandom; callbacks: PausableQueue; onClosed: () => void },
   ) {
+    this.machine = machine
+    this.remote = remote
     this.#clock = options.clock
     this.#random = options.random
     this.#callbacks = options.callbacks

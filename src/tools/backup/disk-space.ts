@@ -5,13 +5,15 @@ import { BackupFailed } from './format/errors.ts'
 
 export class SpaceLacking extends BackupFailed {
   override name = 'SpaceLacking'
+  readonly path: string
+  readonly neededBytes: number
+  readonly freeBytes: number
 
-  constructor(
-    readonly path: string,
-    readonly neededBytes: number,
-    readonly freeBytes: number,
-  ) {
+  constructor(path: string, neededBytes: number, freeBytes: number) {
     super(`${path} has too little disk space`)
+    this.path = path
+    this.neededBytes = neededBytes
+    this.freeBytes = freeBytes
   }
 }
 

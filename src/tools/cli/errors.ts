@@ -7,12 +7,13 @@ export type Lines = string | readonly string[]
 
 export class CommandError extends Error {
   override name = 'CommandError'
+  readonly lines: Lines
+  readonly exitCode: number
 
-  constructor(
-    readonly lines: Lines,
-    readonly exitCode: number = exitCodes.failed,
-  ) {
+  constructor(lines: Lines, exitCode: number = exitCodes.failed) {
     super([lines].flat().join('\n'))
+    this.lines = lines
+    this.exitCode = exitCode
   }
 }
 

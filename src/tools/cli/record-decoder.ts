@@ -2,9 +2,9 @@
 
 import type { ConsumerRecord } from '../../../client/client.ts'
 import { framingOf } from '../../../client/internal.ts'
-import type { Part } from '../../services/notation/members.ts'
-import { normalizeJson } from '../../services/registry/json-text.ts'
-import { InvalidValue, type ValueCodec } from '../../services/registry/value-codec.ts'
+import type { Part } from '../../notation/members.ts'
+import { normalizeJson } from '../../registry/json-text.ts'
+import { InvalidValue, type ValueCodec } from '../../registry/value-codec.ts'
 import type { DecodedPart, ShownRecord } from './record-format.ts'
 import { RegistryCodecs, UnusableSchema } from './registry-codecs.ts'
 import { printMessage } from './terminal.ts'

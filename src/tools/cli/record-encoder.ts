@@ -1,16 +1,16 @@
 /** Converts the input of `produce` where it is JSON: whole records, or keys and values with a schema. */
 import { isUtf8 } from 'node:buffer'
 import type { ProducerRecord } from '../../../client/client.ts'
-import { InvalidRecord, type Part } from '../../services/notation/members.ts'
+import { InvalidRecord, type Part } from '../../notation/members.ts'
 import {
   type DecodedContent,
   needsSchema,
   parseJsonRecord,
   serializeContent,
-} from '../../services/notation/parse-record.ts'
-import { RecordLines } from '../../services/notation/split-records.ts'
-import { InvalidJson, JsonSpan } from '../../services/registry/json-span.ts'
-import { encodingFailure, type ValueCodec } from '../../services/registry/value-codec.ts'
+} from '../../notation/parse-record.ts'
+import { RecordLines } from '../../notation/split-records.ts'
+import { InvalidJson, JsonSpan } from '../../registry/json-span.ts'
+import { encodingFailure, type ValueCodec } from '../../registry/value-codec.ts'
 import { InvalidLine } from './errors.ts'
 import { RegistryCodecs, UnusableSchema } from './registry-codecs.ts'
 import type { RegistryFinder } from './with-client.ts'

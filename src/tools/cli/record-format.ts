@@ -1,6 +1,6 @@
 /** The output formats of `consume`: JSON, and text with the %-placeholders of kcat. */
 import type { ConsumerRecord } from '../../../client/client.ts'
-import type { Part } from '../../services/notation/members.ts'
+import type { Part } from '../../notation/members.ts'
 import { UsageError } from './errors.ts'
 import { decodeEscapes } from './escapes.ts'
 

@@ -7,8 +7,8 @@ import { isDeepStrictEqual } from 'node:util'
 import { RegistryFailed, type SchemaReference } from '../../../client/client.ts'
 import { blankComments } from '../../base/json-comments.ts'
 import { migrationParameter } from '../../protocol/migrations.ts'
-import { storedConfigOf } from '../../services/registry/setting-values.ts'
-import { anyContext, contextOf, joinSubject, parseSubject } from '../../services/registry/subject-names.ts'
+import { storedConfigOf } from '../../registry/setting-values.ts'
+import { anyContext, contextOf, joinSubject, parseSubject } from '../../registry/subject-names.ts'
 import {
   changeTo,
   forEachResource,

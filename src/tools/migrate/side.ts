@@ -11,12 +11,11 @@ import { migrationOfVersion } from '../../protocol/migrations.ts'
 
 export class SideError extends Error {
   override name = 'SideError'
+  override readonly cause: KafkaError
 
-  constructor(
-    message: string,
-    override readonly cause: KafkaError,
-  ) {
+  constructor(message: string, cause: KafkaError) {
     super(message)
+    this.cause = cause
   }
 }
 

@@ -41,14 +41,23 @@ export class ClusterRecovery {
       (broker) => broker.directory.identity.recoveryId === fork.clusterId && readInput(broker) === null,
     )
   }
+  readonly plan: RecoveryPlan
+  private readonly input: RecoveryInput
+  /** The directories that this plan has not been applied to yet. */
+  readonly pending: readonly StoppedBroker[]
+  readonly isResumed: boolean
 
   private constructor(
-    readonly plan: RecoveryPlan,
-    private readonly input: RecoveryInput,
-    /** The directories that this plan has not been applied to yet. */
-    readonly pending: readonly StoppedBroker[],
-    readonly isResumed: boolean,
-  ) {}
+    plan: RecoveryPlan,
+    input: RecoveryInput,
+    pending: readonly StoppedBroker[],
+    isResumed: boolean,
+  ) {
+    this.plan = plan
+    this.input = input
+    this.pending = pending
+    this.isResumed = isResumed
+  }
 
   /** @throws Faulted */
   async apply(): Promise<void> {

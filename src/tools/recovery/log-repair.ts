@@ -16,17 +16,16 @@ import { replicaFault } from './stored-replicas.ts'
 export { describeLoss } from '../../broker/replicas/only-replica-loss.ts'
 
 export class LogRepair {
+  readonly topic: Topic
+  readonly index: number
   readonly #broker: StoppedBroker
   readonly #name: string
   readonly #options: SalvageOptions
 
   /** @param endOffsetMin the log continues at this offset or above */
-  constructor(
-    broker: StoppedBroker,
-    readonly topic: Topic,
-    readonly index: number,
-    endOffsetMin: number,
-  ) {
+  constructor(broker: StoppedBroker, topic: Topic, index: number, endOffsetMin: number) {
+    this.topic = topic
+    this.index = index
     const { world, files, walFiles, nodeId } = broker
     this.#broker = broker
     const member = memberOn(historyOf(topic, index).members, nodeId) ?? nodeId

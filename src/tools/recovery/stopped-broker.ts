@@ -32,6 +32,10 @@ export type OfflineWorld = Pick<World, 'disk' | 'clock'>
 const openFilesMax = 64
 
 export class StoppedBroker {
+  readonly world: OfflineWorld
+  readonly directory: DataDirectory
+  readonly files: FilePool
+  readonly walFiles: WalFiles
   readonly #settings = new Settings()
   /** Called when opening a log truncates a doubtful tail, of which the next start can then no longer warn. */
   onDoubtfulTail: (event: BrokerEvent) => void = () => {}
@@ -58,12 +62,12 @@ export class StoppedBroker {
     }
   }
 
-  private constructor(
-    readonly world: OfflineWorld,
-    readonly directory: DataDirectory,
-    readonly files: FilePool,
-    readonly walFiles: WalFiles,
-  ) {}
+  private constructor(world: OfflineWorld, directory: DataDirectory, files: FilePool, walFiles: WalFiles) {
+    this.world = world
+    this.directory = directory
+    this.files = files
+    this.walFiles = walFiles
+  }
 
   get nodeId(): number {
     return this.directory.identity.nodeId

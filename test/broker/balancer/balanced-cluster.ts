@@ -18,10 +18,13 @@ export interface BalancedClusterOptions extends Omit<SimulatedClusterOptions, 'b
 }
 
 export class BalancedCluster {
-  private constructor(
-    readonly sim: SimulatedCluster,
-    readonly hosts: string,
-  ) {}
+  readonly sim: SimulatedCluster
+  readonly hosts: string
+
+  private constructor(sim: SimulatedCluster, hosts: string) {
+    this.sim = sim
+    this.hosts = hosts
+  }
 
   static run(
     options: BalancedClusterOptions,

@@ -16,13 +16,15 @@ export const headersOnly = { 'errors.deadletterqueue.copy.record.enable': 'false
 export const reject = () => Promise.reject(new RejectRecord('bad'))
 
 export class Queue {
+  readonly cluster: SimulatedCluster
+  readonly client: Client
   /** The acknowledgements that the broker has confirmed. */
   acknowledged = 0
 
-  constructor(
-    readonly cluster: SimulatedCluster,
-    readonly client: Client,
-  ) {}
+  constructor(cluster: SimulatedCluster, client: Client) {
+    this.cluster = cluster
+    this.client = client
+  }
 
   /** The topic 'jobs' exists, and the dead-letter topic does not. */
   static run(

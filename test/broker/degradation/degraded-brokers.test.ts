@@ -12,10 +12,13 @@ const settings = {
 
 /** Three brokers, of which the first is the preferred leader of six partitions. */
 class Scene {
-  constructor(
-    readonly cluster: SimulatedCluster,
-    readonly admin: Admin,
-  ) {}
+  readonly cluster: SimulatedCluster
+  readonly admin: Admin
+
+  constructor(cluster: SimulatedCluster, admin: Admin) {
+    this.cluster = cluster
+    this.admin = admin
+  }
 
   static run(scenario: (scene: Scene) => Promise<void>): Promise<void> {
     return SimulatedCluster.run({ brokers: 3, settings }, async (cluster) => {

@@ -21,14 +21,17 @@ const findCoordinator = { keyType: 0, coordinatorKeys: ['g'] }
 
 /** A member of the group 'g' that revokes partitions as soon as it is told to. */
 class Member {
+  client: NodeClient
+  readonly memberId: string
+  readonly subscription: Fields
   epoch = 0
   owned: NonNullable<ResponseOf<typeof ConsumerGroupHeartbeat>['assignment']>['topicPartitions'] = []
 
-  constructor(
-    public client: NodeClient,
-    readonly memberId: string,
-    readonly subscription: Fields = { subscribedTopicNames: ['a'] },
-  ) {}
+  constructor(client: NodeClient, memberId: string, subscription: Fields = { subscribedTopicNames: ['a'] }) {
+    this.client = client
+    this.memberId = memberId
+    this.subscription = subscription
+  }
 
   async heartbeat() {
     const joining = this.epoch === 0 ? { rebalanceTimeoutMs: 60_000, ...this.subscription } : {}

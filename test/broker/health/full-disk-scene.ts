@@ -17,12 +17,14 @@ export const exhausted = minBytes / 4
 export const record = 'x'.repeat(20_000)
 
 export class Scene {
+  readonly cluster: SimulatedCluster
   topicId = ''
   readonly #brokers = new Map<number, LocalBroker>()
 
   readonly #objectStore: SimObjectStore
 
-  constructor(readonly cluster: SimulatedCluster) {
+  constructor(cluster: SimulatedCluster) {
+    this.cluster = cluster
     this.#objectStore = new SimObjectStore({ clock: cluster.clock, random: new SeededRandom(1) })
   }
 

@@ -16,6 +16,9 @@ import { whole } from '../../support/whole.ts'
 
 /** A partition whose log has some dirty bytes, which a round of compaction removes. */
 class DirtyPartition {
+  readonly name: string
+  dirtyRatio: number
+  dirtySinceMs: number
   readonly topic
   readonly settings
   readonly replica
@@ -30,11 +33,14 @@ class DirtyPartition {
   malformed: MalformedBatches | undefined
 
   constructor(
-    readonly name: string,
-    public dirtyRatio: number,
+    name: string,
+    dirtyRatio: number,
     configs: Record<string, string> = {},
-    public dirtySinceMs = Infinity,
+    dirtySinceMs = Infinity,
   ) {
+    this.name = name
+    this.dirtyRatio = dirtyRatio
+    this.dirtySinceMs = dirtySinceMs
     const all = new Map(Object.entries({ 'cleanup.policy': 'compact', ...configs }))
     this.topic = { name }
     this.settings = topicSettings(settingsOf({}), all)

@@ -10,7 +10,7 @@ import type { ValidationOutcome, ValidationTask } from '../../../src/records/val
 import { batchOf, startHandlers } from '../../handlers/fixture.ts'
 
 const thread = new WorkerThread<ValidationTask, ValidationOutcome>(
-  threadFile('records/validation-thread.js'),
+  threadFile('records/validation-thread.ts'),
   'compression of the test',
 )
 t.teardown(() => thread.close())

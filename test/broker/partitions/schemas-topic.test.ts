@@ -1,7 +1,7 @@
 // @slow
 /** No request and no setting makes `_schemas` lose a schema. */
 import t from 'tap'
-import { startHttp } from '../../services/http/fixture.ts'
+import { startHttp } from '../../http/fixture.ts'
 import { until } from '../../support/until.ts'
 
 const refused = { code: 'POLICY_VIOLATION' }

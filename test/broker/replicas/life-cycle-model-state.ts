@@ -9,6 +9,10 @@ import type { Image, Request } from './life-cycle-model-controller.ts'
  * could lose a record or make logs diverge affects that entry too. Equal logs are the same object.
  */
 export class Log {
+  readonly before: Log | null
+  readonly epoch: number
+  readonly author: number
+  readonly membership: Membership
   readonly id: number
   readonly length: number
   /** This log is the last, and the empty one is the first. */
@@ -23,12 +27,11 @@ export class Log {
   }
 
   /** `epoch`, `author` and `membership` are those of the last entry. */
-  private constructor(
-    readonly before: Log | null,
-    readonly epoch: number,
-    readonly author: number,
-    readonly membership: Membership,
-  ) {
+  private constructor(before: Log | null, epoch: number, author: number, membership: Membership) {
+    this.before = before
+    this.epoch = epoch
+    this.author = author
+    this.membership = membership
     this.#counter = before === null ? { logs: 0 } : before.#counter
     this.id = this.#counter.logs++
     this.prefixes = [...(before?.prefixes ?? []), this]
@@ -104,6 +107,7 @@ interface BrokerParts {
 
 /** Equal states of a broker are the same object. */
 export class Broker implements BrokerParts {
+  readonly id: number
   readonly number: number
   readonly image: Image
   readonly backlog: readonly Image[]
@@ -120,11 +124,8 @@ export class Broker implements BrokerParts {
     ).with({})
   }
 
-  private constructor(
-    readonly id: number,
-    parts: BrokerParts,
-    known: Map<string, Broker>,
-  ) {
+  private constructor(id: number, parts: BrokerParts, known: Map<string, Broker>) {
+    this.id = id
     this.number = known.size
     this.image = parts.image
     this.backlog = parts.backlog

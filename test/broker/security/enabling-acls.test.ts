@@ -3,9 +3,9 @@
 import t, { type Test } from 'tap'
 import type { Acl } from '../../../src/protocol/acl.ts'
 import { errorsOf, grant } from '../../handlers/security/secured.ts'
+import { openTail } from '../../http/access/tail.ts'
+import { send } from '../../http/send.ts'
 import { standardAuthorizer } from '../../machines/security/acls.ts'
-import { openTail } from '../../services/http/access/tail.ts'
-import { send } from '../../services/http/send.ts'
 import { RealTimeCluster } from '../../support/real-time-cluster.ts'
 import { connectTo } from './connect.ts'
 

@@ -12,14 +12,23 @@ const topic = { type: 'topic', name: 'jobs' } as const
 const partition = { topic: 'jobs', partition: 0 }
 
 class Scene {
+  readonly cluster: SimulatedCluster
+  readonly client: Client
+  readonly admin: ReturnType<Client['admin']>
+  readonly producer: ReturnType<Client['producer']>
   readonly handled: string[] = []
 
   constructor(
-    readonly cluster: SimulatedCluster,
-    readonly client: Client,
-    readonly admin = client.admin(),
-    readonly producer = client.producer(),
-  ) {}
+    cluster: SimulatedCluster,
+    client: Client,
+    admin = client.admin(),
+    producer = client.producer(),
+  ) {
+    this.cluster = cluster
+    this.client = client
+    this.admin = admin
+    this.producer = producer
+  }
 
   work() {
     const worker = this.client.shareConsumer({ groupId: 'jobs', topics: ['jobs'], discardFailed: true })

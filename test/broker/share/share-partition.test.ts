@@ -141,6 +141,8 @@ const step = fc.oneof(
 type Step = typeof step extends fc.Arbitrary<infer S> ? S : never
 
 class Model {
+  readonly batchEnds: readonly number[]
+  readonly limits: { maxRecordLocks: number; deliveryCountLimit: number }
   readonly records: ModelRecord[] = Array.from({ length: logEnd }, () => ({
     isFinished: false,
     attempts: 0,
@@ -150,10 +152,10 @@ class Model {
   share = fresh()
   nowMs = 0
 
-  constructor(
-    readonly batchEnds: readonly number[],
-    readonly limits: { maxRecordLocks: number; deliveryCountLimit: number },
-  ) {}
+  constructor(batchEnds: readonly number[], limits: { maxRecordLocks: number; deliveryCountLimit: number }) {
+    this.batchEnds = batchEnds
+    this.limits = limits
+  }
 
   run(step: Step): void {
     const { share, records } = this

@@ -4,7 +4,7 @@ import { brokerEntries, entriesAnywhere, replicaEntries } from '../../../src/bro
 import * as names from '../../../src/log/files/names.ts'
 import { isDeclared } from '../../support/declared-files.ts'
 
-const root = new URL('../../../../', import.meta.url)
+const root = new URL('../../../', import.meta.url)
 const replica = '00000000-0000-0000-0000-00000000000a-0.7'
 
 void t.test('only declared names are accepted, and only in their place', async (t) => {

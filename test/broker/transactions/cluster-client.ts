@@ -24,12 +24,11 @@ const temporary: readonly (ErrorName | undefined)[] = [
 ]
 
 export class ClusterClient implements Asking {
+  readonly transactionalId: string
   readonly #cluster: Cluster
 
-  constructor(
-    bootstrap: readonly string[],
-    readonly transactionalId = 'tx',
-  ) {
+  constructor(bootstrap: readonly string[], transactionalId = 'tx') {
+    this.transactionalId = transactionalId
     this.#cluster = new Cluster(settingsOf({ bootstrap, requestTimeoutMs: 2000 }))
   }
 

@@ -19,15 +19,18 @@ export interface Asking {
 }
 
 export class TransactionalProducer {
+  readonly node: Asking
+  readonly transactionVersion: 0 | 2
+  readonly transactionalId: string
   producerId = -1
   producerEpoch = -1
   readonly #sequences = new Map<string, number>()
 
-  constructor(
-    readonly node: Asking,
-    readonly transactionVersion: 0 | 2,
-    readonly transactionalId = 'tx',
-  ) {}
+  constructor(node: Asking, transactionVersion: 0 | 2, transactionalId = 'tx') {
+    this.node = node
+    this.transactionVersion = transactionVersion
+    this.transactionalId = transactionalId
+  }
 
   async findCoordinator(): Promise<string> {
     const keys = { keyType: 1, coordinatorKeys: [this.transactionalId] }

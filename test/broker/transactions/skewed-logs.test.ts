@@ -10,6 +10,7 @@ const groupsTopic = '__consumer_offsets'
 const settings = { 'offsets.topic.num.partitions': 1, 'transaction.state.log.num.partitions': 2 }
 
 class Scenario {
+  private readonly cluster: SimulatedCluster
   readonly #snapshots = new Map<number, Files>()
 
   static run(work: (scenario: Scenario, cluster: SimulatedCluster) => Promise<void>) {
@@ -20,7 +21,9 @@ class Scenario {
     })
   }
 
-  private constructor(private readonly cluster: SimulatedCluster) {}
+  private constructor(cluster: SimulatedCluster) {
+    this.cluster = cluster
+  }
 
   async snapshot(): Promise<void> {
     const { cluster } = this

@@ -1,8 +1,8 @@
 // @slow
 import t from 'tap'
 import type { NewAcl } from '../../../client/client.ts'
+import { startHttp } from '../../http/fixture.ts'
 import { aclOf, standardAuthorizer } from '../../machines/security/acls.ts'
-import { startHttp } from '../../services/http/fixture.ts'
 
 const { client, request } = await startHttp(t, {
   'authorizer.class.name': standardAuthorizer,

@@ -11,12 +11,14 @@ import { whole } from '../../support/whole.ts'
 const headroomBytes = 16 * 2 ** 30
 
 class Scene {
+  readonly cluster: SimulatedCluster
+  readonly client: Client
   readonly warnings: string[] = []
 
-  constructor(
-    readonly cluster: SimulatedCluster,
-    readonly client: Client,
-  ) {}
+  constructor(cluster: SimulatedCluster, client: Client) {
+    this.cluster = cluster
+    this.client = client
+  }
 
   fill(id: number, percent: number): void {
     const machine = this.cluster.machine(id)

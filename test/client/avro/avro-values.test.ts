@@ -3,7 +3,7 @@
 import t from 'tap'
 import { type AvroOptions, avro } from '../../../client/avro/avro.ts'
 import { SchemaRegistry } from '../../../client/registry/schema-registry.ts'
-import { startHttp } from '../../services/http/fixture.ts'
+import { startHttp } from '../../http/fixture.ts'
 import { whole } from '../../support/whole.ts'
 import { failure } from '../failure.ts'
 

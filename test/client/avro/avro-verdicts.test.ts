@@ -2,8 +2,8 @@
 import t from 'tap'
 import { type AvroOptions, avro } from '../../../client/avro/avro.ts'
 import { SchemaRegistry, type Serde } from '../../../client/client.ts'
-import { parseAvro } from '../../../src/services/registry/avro/avro-schema.ts'
-import { avroCodec } from '../../../src/services/registry/avro/avro-values.ts'
+import { parseAvro } from '../../../src/registry/avro/avro-schema.ts'
+import { avroCodec } from '../../../src/registry/avro/avro-values.ts'
 
 const context = { topic: 'orders', part: 'value' } as const
 const record = (name: string, type: unknown, more = {}) => ({

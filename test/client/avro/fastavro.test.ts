@@ -10,15 +10,15 @@ import { parseType } from '../../../src/formats/avro/avro-model.ts'
 import { javaScriptNotation } from '../../../src/formats/avro/avro-notation.ts'
 import { avroReader } from '../../../src/formats/avro/avro-reader.ts'
 import { avroWriter } from '../../../src/formats/avro/avro-writer.ts'
-import { parseAvro } from '../../../src/services/registry/avro/avro-schema.ts'
-import { avroCodec } from '../../../src/services/registry/avro/avro-values.ts'
+import { parseAvro } from '../../../src/registry/avro/avro-schema.ts'
+import { avroCodec } from '../../../src/registry/avro/avro-values.ts'
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 import { notInstalled, toolsDirectory } from '../../install/cache.ts'
 import { Generator } from './generated.ts'
 
 const { LOGRAFT_PYTHON: python = join(toolsDirectory, 'python/bin/python'), LOGRAFT_LONG_RUN: longRun } =
   process.env
-const script = fileURLToPath(new URL('../../../../test/client/avro/fastavro_peer.py', import.meta.url))
+const script = fileURLToPath(new URL('./fastavro_peer.py', import.meta.url))
 const skip = spawnSync(python, ['-c', 'import fastavro']).status !== 0 && notInstalled('fastavro')
 const notation = javaScriptNotation('values', 'auto')
 /** fastavro follows the specification, also where the whole schema is `bytes`. */

@@ -1,13 +1,15 @@
 // @slow
+
 import { join } from 'node:path'
-import { fileURLToPath, pathToFileURL } from 'node:url'
+import { pathToFileURL } from 'node:url'
 import { buildSync } from 'esbuild'
 import t from 'tap'
 import * as original from '../../../client/client.ts'
+import { built } from '../../support/build.ts'
 import { newDirectory } from '../../support/directory.ts'
 
 const outfile = join(newDirectory(t), 'copy.mjs')
-const entryPoints = [fileURLToPath(new URL('../../../bundle/client/client.js', import.meta.url))]
+const entryPoints = [built('bundle/client/client.js')]
 buildSync({
   entryPoints,
   outfile,

@@ -85,7 +85,7 @@ t.test('unknown options are refused, with the nearest known one', async (t) => {
 })
 
 t.test('brokers receive the version of the package', async (t) => {
-  const manifest = readFileSync(new URL('../../../../package.json', import.meta.url), 'utf8')
+  const manifest = readFileSync(new URL('../../../package.json', import.meta.url), 'utf8')
   const { softwareVersion } = settingsOf({ bootstrap: 'localhost' })
   t.equal(softwareVersion, (JSON.parse(manifest) as { version: string }).version)
 })

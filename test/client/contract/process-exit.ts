@@ -8,7 +8,7 @@ import type { ContractContext } from './context.ts'
 export async function processExit(t: Test, { address, newTopic }: ContractContext): Promise<void> {
   const topic = await newTopic()
   const script = `
-    import { Client } from ${JSON.stringify(new URL('../../../client/client.js', import.meta.url).href)}
+    import { Client } from ${JSON.stringify(new URL('../../../client/client.ts', import.meta.url).href)}
     process.on('unhandledRejection', (error) => { console.error('unhandled', error); process.exit(3) })
     const client = new Client({ bootstrap: '${address}' })
     const producer = client.producer({ lingerMs: 5, compression: 'gzip' })

@@ -5,7 +5,7 @@ import type { Test } from 'tap'
 import { environment } from '../../support/processes.ts'
 import type { ContractContext } from './context.ts'
 
-const peer = fileURLToPath(new URL('../telemetry/kafkajs-peer.js', import.meta.url))
+const peer = fileURLToPath(new URL('../telemetry/kafkajs-peer.ts', import.meta.url))
 
 export async function tracing(t: Test, { address, newTopic }: ContractContext): Promise<void> {
   await t.test(

@@ -5,9 +5,9 @@ import { z } from 'zod'
 import { SchemaRegistry, type Serde } from '../../../client/client.ts'
 import { jsonSchema } from '../../../client/json-schema/json-schema.ts'
 import { parseWithBigints } from '../../../src/formats/json-numbers.ts'
-import { parseJsonSchema } from '../../../src/services/registry/json/json-schema.ts'
-import { jsonCodec } from '../../../src/services/registry/json/json-values.ts'
-import { startHttp } from '../../services/http/fixture.ts'
+import { parseJsonSchema } from '../../../src/registry/json/json-schema.ts'
+import { jsonCodec } from '../../../src/registry/json/json-values.ts'
+import { startHttp } from '../../http/fixture.ts'
 
 const { url } = await startHttp(t)
 const registry = new SchemaRegistry({ url })

@@ -1,4 +1,5 @@
 // @slow
+
 import { execFile } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -7,7 +8,7 @@ import { promisify } from 'node:util'
 import { build } from 'esbuild'
 import t from 'tap'
 import { startCluster } from '../../../src/testkit/embedded/embedded.ts'
-import { adapterPath } from './libraries.ts'
+import { built } from '../../support/build.ts'
 
 /** Its messages are large enough for a compression thread, whose script a bundle lacks. */
 const contents = `import { Kafka } from './index.js'
@@ -30,7 +31,7 @@ t.test('an application that is bundled into one file sends compressed messages',
   t.teardown(() => rmSync(directory, { recursive: true, force: true }))
   for (const format of ['cjs', 'esm'] as const) {
     const outfile = join(directory, format === 'esm' ? 'app.mjs' : 'app.cjs')
-    const stdin = { contents, resolveDir: adapterPath }
+    const stdin = { contents, resolveDir: built('kafkajs') }
     await build({
       stdin,
       bundle: true,

@@ -59,17 +59,19 @@ async function outlastCreations(call: () => Promise<unknown>): Promise<unknown> 
 
 /** One scenario with one library. */
 export class Run {
+  readonly library: Library
+  readonly config: kafkajs.KafkaConfig
+  readonly name: string
   readonly notes: [label: string, value: unknown][] = []
   readonly kafka: kafkajs.Kafka
   readonly admin: kafkajs.Admin
   readonly #clients: { disconnect(): Promise<void> }[] = []
 
   /** @param name that of the scenario's topic and group, and the prefix of any others */
-  constructor(
-    readonly library: Library,
-    readonly config: kafkajs.KafkaConfig,
-    readonly name: string,
-  ) {
+  constructor(library: Library, config: kafkajs.KafkaConfig, name: string) {
+    this.library = library
+    this.config = config
+    this.name = name
     this.kafka = this.newKafka()
     this.admin = this.track('Admin', this.kafka.admin())
   }

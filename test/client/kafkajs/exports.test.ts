@@ -1,13 +1,16 @@
 // @slow
 /** What the package exports beside `Kafka`, compared with kafkajs. */
+
 import { readdirSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import t from 'tap'
+import { built } from '../../support/build.ts'
 import fc from '../../support/fast-check.ts'
-import { adapter, adapterPath, type Library, original, originalPath } from './libraries.ts'
+import { type Library, original, originalPath } from './libraries.ts'
 
 const require = createRequire(import.meta.url)
+const adapter: Library = require(built('kafkajs'))
 const same = <T>(of: (library: Library) => T): [T, T] => [of(adapter), of(original)]
 
 t.test('the same names, enumerations and error classes', async (t) => {
@@ -36,7 +39,9 @@ t.test('the same names, enumerations and error classes', async (t) => {
 })
 
 t.test('error codes have the names and the retriability that they have in kafkajs', async (t) => {
-  const [ours, theirs] = [adapterPath, originalPath].map((path) => require(join(path, 'src/protocol/error')))
+  const [ours, theirs] = [built('kafkajs'), originalPath].map((path) =>
+    require(join(path, 'src/protocol/error')),
+  )
   const fields = ({ type, code, retriable }: Record<string, unknown>) => ({ type, code, retriable })
   const codes = (theirs.errorCodes as { code: number }[]).map(({ code }) => code)
   t.strictSame(
@@ -46,9 +51,9 @@ t.test('error codes have the names and the retriability that they have in kafkaj
 })
 
 t.test('every module below src has its counterpart in kafkajs', async (t) => {
-  const files = readdirSync(join(adapterPath, 'src'), { recursive: true }).map(String)
+  const files = readdirSync(join(built('kafkajs'), 'src'), { recursive: true }).map(String)
   for (const file of files.filter((name) => name.endsWith('.js'))) {
-    const [ours, theirs] = [adapterPath, originalPath].map((path) => require(join(path, 'src', file)))
+    const [ours, theirs] = [built('kafkajs'), originalPath].map((path) => require(join(path, 'src', file)))
     t.strictSame(
       [typeof ours, Object.keys(ours).filter((name) => !(name in theirs))],
       [typeof theirs, []],

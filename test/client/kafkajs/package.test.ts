@@ -1,6 +1,7 @@
 // @needs node
 // @slow packs the package, and runs NestJS, the tracers and jest with it
 // @release
+
 import { execFile } from 'node:child_process'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
@@ -15,7 +16,7 @@ import t from 'tap'
 import { startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { notInstalled, toolsDirectory } from '../../install/cache.ts'
 import { root } from '../../runner/tiers.ts'
-import { adapterPath } from './libraries.ts'
+import { built } from '../../support/build.ts'
 
 const exec = promisify(execFile)
 const tools = join(toolsDirectory, 'node/node_modules')
@@ -25,7 +26,7 @@ t.test('the tarball, installed as kafkajs in an empty directory', { skip, timeou
   const cwd = mkdtempSync(join(tmpdir(), 'lograft-kafkajs-'))
   t.teardown(() => rmSync(cwd, { recursive: true, force: true }))
   const modules = join(cwd, 'node_modules')
-  const tarball = (await exec('npm', ['pack', '--silent', adapterPath], { cwd })).stdout.trim()
+  const tarball = (await exec('npm', ['pack', '--silent', built('kafkajs')], { cwd })).stdout.trim()
   writeFileSync(join(cwd, 'package.json'), '{}')
   await exec('npm', ['install', '--offline', '--no-audit', `kafkajs@file:${tarball}`], { cwd })
   t.strictSame(

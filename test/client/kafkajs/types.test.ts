@@ -1,10 +1,12 @@
 // @slow runs the compiler
+
 import { execFile } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { root } from '../../runner/tiers.ts'
-import { adapterPath, originalPath } from './libraries.ts'
+import { built } from '../../support/build.ts'
+import { originalPath } from './libraries.ts'
 
 const typesOf = (path: string) => join(path, 'types/index.js')
 const typeArguments: Record<string, string> = {
@@ -47,7 +49,7 @@ t.test(
     })
     const lines = [
       `import type * as theirs from ${JSON.stringify(typesOf(originalPath))}`,
-      `import type * as ours from ${JSON.stringify(typesOf(adapterPath))}`,
+      `import type * as ours from ${JSON.stringify(typesOf(built('kafkajs')))}`,
       ...checks,
       // Listeners get their payload from the name of the event.
       'void ((c: ours.Consumer) => c.on(c.events.GROUP_JOIN, ({ payload }): boolean => payload.isLeader))',

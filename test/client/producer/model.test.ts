@@ -1,5 +1,6 @@
 // @slow explores more than 100,000 states
 import { readFileSync } from 'node:fs'
+import { transformSync } from 'esbuild'
 import t from 'tap'
 import { Sequencer } from '../../../client/producer/sequencer.ts'
 import { isLongRun } from '../../support/long-run.ts'
@@ -92,7 +93,11 @@ const bugs: readonly (readonly [name: string, keyof typeof scenarios, caughtBy: 
 ]
 
 async function planted(edits: readonly Edit[]): Promise<typeof Sequencer> {
-  let code = readFileSync(new URL('../../../client/producer/sequencer.js', import.meta.url), 'utf8')
+  let code = transformSync(
+    readFileSync(new URL('../../../client/producer/sequencer.ts', import.meta.url), 'utf8'),
+    { loader: 'ts' },
+  )
+    .code.replaceAll('"', "'")
     .replace(/\/\/.*/g, '')
     .replace(/\s+/g, ' ')
   for (const [before, after] of edits) {

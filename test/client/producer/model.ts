@@ -63,6 +63,7 @@ const errorsAfterAppend = distinct(afterAppend)
 type Step = readonly [name: string, apply: (world: World) => void]
 
 class World {
+  readonly sequencer: Sequencer<Batch>
   current: ProducerIdAndEpoch
   round = 0
   sizes: number[] = []
@@ -78,10 +79,8 @@ class World {
   faults = 0
   mayFail = false
 
-  constructor(
-    readonly sequencer: Sequencer<Batch>,
-    { epoch = 0, bumps }: Scenario,
-  ) {
+  constructor(sequencer: Sequencer<Batch>, { epoch = 0, bumps }: Scenario) {
+    this.sequencer = sequencer
     this.current = { producerId: 0, epoch, isTransactional: bumps !== undefined }
   }
 

@@ -5,7 +5,7 @@ import t from 'tap'
 import { avro } from '../../../client/avro/avro.ts'
 import { SchemaRegistry, type Serde } from '../../../client/client.ts'
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
-import { startHttp } from '../../services/http/fixture.ts'
+import { startHttp } from '../../http/fixture.ts'
 import { type Generated, Generator } from '../avro/generated.ts'
 import { askPython, skipWithoutPython as skip } from './python-peer.ts'
 

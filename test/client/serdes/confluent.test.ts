@@ -16,7 +16,7 @@ import { createClient } from '../create-client.ts'
 import { blocksOf, runExample } from '../pages.ts'
 
 const { LOGRAFT_PYTHON: python = join(toolsDirectory, 'python/bin/python') } = process.env
-const script = fileURLToPath(new URL('../../../../test/client/serdes/confluent_peer.py', import.meta.url))
+const script = fileURLToPath(new URL('./confluent_peer.py', import.meta.url))
 const isHere = spawnSync(python, ['-c', 'import confluent_kafka.schema_registry.protobuf']).status === 0
 const skip = !isHere && notInstalled("Confluent's serializers")
 

@@ -11,7 +11,7 @@ import t from 'tap'
 import { json, SchemaRegistry, type Serde } from '../../../client/client.ts'
 import { jsonSchema } from '../../../client/json-schema/json-schema.ts'
 import { stringifyWithBigints } from '../../../src/formats/json-numbers.ts'
-import { startHttp } from '../../services/http/fixture.ts'
+import { startHttp } from '../../http/fixture.ts'
 import fc from '../../support/fast-check.ts'
 import { askPython, skipWithoutPython as skip } from './python-peer.ts'
 

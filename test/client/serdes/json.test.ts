@@ -197,7 +197,11 @@ t.test('any JSON with bigints comes back, at any depth', async (t) => {
 
 t.test('what JSON would lose is refused, wherever it is', async (t) => {
   class Cart {
-    constructor(readonly part: unknown) {}
+    readonly part: unknown
+
+    constructor(part: unknown) {
+      this.part = part
+    }
   }
   const lost: [unknown, RegExp][] = [
     [new Set(), /a Set/],

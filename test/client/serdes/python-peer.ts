@@ -26,7 +26,7 @@ export async function askPython<Result>(
   url: string,
   cases: readonly unknown[],
 ): Promise<Result[]> {
-  const path = fileURLToPath(new URL(`../../../../test/client/serdes/${script}`, import.meta.url))
+  const path = fileURLToPath(new URL(`./${script}`, import.meta.url))
   // -B keeps __pycache__ out of the checkout.
   const { stdout } = await run(python, ['-B', path, url], {
     input: stringifyWithBigints(cases),

@@ -15,7 +15,7 @@ t.test('the history stays linearizable when a leader and an instance are killed'
   const client = createClient(t, cluster.bootstrap)
   const start = () => {
     const program = new LineProgram(process.execPath, [
-      fileURLToPath(new URL('warehouse-process.js', import.meta.url)),
+      fileURLToPath(new URL('warehouse-process.ts', import.meta.url)),
       cluster.bootstrap,
     ])
     const kill = () => program.child.kill('SIGKILL')

@@ -62,7 +62,11 @@ test('states that JSON would damage survive the deletion of their events', async
 
 test('a codec stores classes, and a lossy one writes nothing', async (t, { client }) => {
   class Money {
-    constructor(readonly cents: number) {}
+    readonly cents: number
+
+    constructor(cents: number) {
+      this.cents = cents
+    }
   }
   const codec = {
     encode: (money: Money) => Math.floor(money.cents),

@@ -4,7 +4,7 @@ import { runBank } from './bank.ts'
 const usage = `
 Transfers money in transactions, while the processes that do so and the brokers are killed.
 
-    node build/test/client/transactions/bank-run.js --kills 100
+    node test/client/transactions/bank-run.ts --kills 100
 
 The last line is the verdict.
 `

@@ -2,7 +2,7 @@
  * A process that carries out transfers: it reads them from the topic `transfers` and writes what they change to the topic
  * `accounts`, in transactions. Some it aborts.
  *
- *     node bank-worker.js BOOTSTRAP NAME
+ *     node bank-worker.ts BOOTSTRAP NAME
  */
 import { Client } from '../../../client/client.ts'
 import { accountPartitions, type Change, type Transfer } from './bank.ts'

@@ -1,5 +1,5 @@
 // @slow kills real processes for ten seconds
-/** Transactions among kills, for some seconds. `node build/test/client/transactions/bank-run.js` does it for longer. */
+/** Transactions among kills, for some seconds. `node test/client/transactions/bank-run.ts` does it for longer. */
 import t from 'tap'
 import { runBank } from './bank.ts'
 

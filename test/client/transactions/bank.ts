@@ -181,7 +181,7 @@ class Worker {
   }
 
   start(): void {
-    const script = fileURLToPath(new URL('bank-worker.js', import.meta.url))
+    const script = fileURLToPath(new URL('bank-worker.ts', import.meta.url))
     const child = spawn(process.execPath, [script, ...this.#args], {
       env: environment(),
       stdio: ['ignore', 'ignore', 'pipe'],

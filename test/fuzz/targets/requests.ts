@@ -98,15 +98,19 @@ async function prepare(node: Node, values: Values): Promise<string> {
 }
 
 class Sender {
+  readonly fuzz: FuzzCase
+  readonly node: Node
+  readonly values: Values
+  readonly untouchedId: string
   #client: Client | null = null
   #isThrottled = false
 
-  constructor(
-    readonly fuzz: FuzzCase,
-    readonly node: Node,
-    readonly values: Values,
-    readonly untouchedId: string,
-  ) {}
+  constructor(fuzz: FuzzCase, node: Node, values: Values, untouchedId: string) {
+    this.fuzz = fuzz
+    this.node = node
+    this.values = values
+    this.untouchedId = untouchedId
+  }
 
   async send(api: AnyApi, version: number): Promise<void> {
     const { fuzz, node } = this

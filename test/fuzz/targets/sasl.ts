@@ -88,15 +88,16 @@ export async function fuzzSasl(fuzz: FuzzCase): Promise<void> {
 }
 
 class Exchange {
+  readonly fuzz: FuzzCase
+  readonly client: Client
   isMutated = false
   #isRaw = false
   #isFirst = true
   readonly #sent: string[] = []
 
-  constructor(
-    readonly fuzz: FuzzCase,
-    readonly client: Client,
-  ) {
+  constructor(fuzz: FuzzCase, client: Client) {
+    this.fuzz = fuzz
+    this.client = client
     fuzz.input = () => this.#sent.join(' ')
   }
 

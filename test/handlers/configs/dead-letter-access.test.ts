@@ -4,7 +4,7 @@ import t from 'tap'
 import { Client } from '../../../client/client.ts'
 import { onGroup, onTopic } from '../../../src/protocol/acl.ts'
 import { AlterConfigs } from '../../../src/protocol/apis/alter-configs.ts'
-import { passwordOf, SecuredBrokers } from '../../services/http/access/secured.ts'
+import { passwordOf, SecuredBrokers } from '../../http/access/secured.ts'
 import { whole } from '../../support/whole.ts'
 
 const topicConfig = 'errors.deadletterqueue.topic.name'

@@ -24,7 +24,11 @@ const topicSource = 1
 
 /** Each change resolves with 'NONE', or with the name and message of the error. */
 export class KafkaTools {
-  constructor(readonly client: NodeClient) {}
+  readonly client: NodeClient
+
+  constructor(client: NodeClient) {
+    this.client = client
+  }
 
   async describe(resource: Resource, configurationKeys: string[] | null = null) {
     const { results } = await this.client.ask(DescribeConfigs, {

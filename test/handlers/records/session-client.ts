@@ -19,15 +19,17 @@ export interface FetchOptions extends Partial<Omit<Request, 'topics'>> {
 }
 
 export class SessionClient {
+  ask: Ask
+  readonly topicIds: Readonly<Record<string, string>> | null
   id = 0
   epoch = 0
   throttleTimeMs = 0
 
   /** @param topicIds by name; with them, requests identify topics by id */
-  constructor(
-    public ask: Ask,
-    readonly topicIds: Readonly<Record<string, string>> | null = null,
-  ) {}
+  constructor(ask: Ask, topicIds: Readonly<Record<string, string>> | null = null) {
+    this.ask = ask
+    this.topicIds = topicIds
+  }
 
   /**
    * Resolves with the error of the request, or with a line for each partition of the response: its error, or its log

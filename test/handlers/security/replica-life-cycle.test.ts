@@ -2,7 +2,7 @@
 import t from 'tap'
 import { type Admin, Client } from '../../../client/client.ts'
 import { onCluster, onTopic } from '../../../src/protocol/acl.ts'
-import { passwordOf, SecuredBrokers } from '../../services/http/access/secured.ts'
+import { passwordOf, SecuredBrokers } from '../../http/access/secured.ts'
 import { whole } from '../../support/whole.ts'
 
 const secured = await SecuredBrokers.start(t)

@@ -20,16 +20,23 @@ export function batchesOf(text: string) {
 }
 
 export class Member {
+  readonly connection: Asker
+  readonly id: { readonly groupId: string; readonly memberId: string }
+  readonly topicId: string
   epoch = 0
   partitions = [0]
   /** The last response to ShareFetch. */
   response: ResponseOf<typeof ShareFetch> | null = null
 
   constructor(
-    readonly connection: Asker,
-    readonly id: { readonly groupId: string; readonly memberId: string },
-    readonly topicId: string,
-  ) {}
+    connection: Asker,
+    id: { readonly groupId: string; readonly memberId: string },
+    topicId: string,
+  ) {
+    this.connection = connection
+    this.id = id
+    this.topicId = topicId
+  }
 
   /** Returns errors and acquired ranges with their delivery counts: '0-4#2 5-9#1'. */
   async fetch({ acknowledge = '', ...options }: FetchOptions = {}): Promise<string> {

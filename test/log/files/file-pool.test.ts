@@ -15,7 +15,7 @@ t.test('10,000 segments of 50 logs under ulimit -n 256', async (t) => {
   // Only the number of files matters, so they are in memory where the system has such a file system.
   const root = mkdtempSync(join(existsSync('/dev/shm') ? '/dev/shm' : tmpdir(), 'lograft-many-'))
   t.teardown(() => rmSync(root, { recursive: true, force: true }))
-  const child = fileURLToPath(new URL('many-segments.js', import.meta.url))
+  const child = fileURLToPath(new URL('many-segments.ts', import.meta.url))
   const command = `ulimit -n 256 && exec "${process.execPath}" "${child}" "${root}" 50 200`
   const run = spawnSync('sh', ['-c', command], { encoding: 'utf8' })
   t.equal(run.status, 0, run.stderr)

@@ -13,10 +13,13 @@ import { append, type BatchShape, Bench, startEpoch } from '../fixture.ts'
 import { LogModel } from '../model.ts'
 
 export class Partition {
+  readonly name: string
   model = new LogModel()
   log!: Log
 
-  constructor(readonly name: string) {}
+  constructor(name: string) {
+    this.name = name
+  }
 
   get directory(): string {
     return `/data/partitions/${this.name}`

@@ -87,11 +87,11 @@ t.test('a missing write-ahead log is reported for a single segment, too', async 
 
 /** A disk on which the broker continues its work after each asynchronous read. */
 class BusyDisk extends ForwardingDisk {
-  constructor(
-    disk: Disk,
-    readonly work: () => Promise<void>,
-  ) {
+  readonly work: () => Promise<void>
+
+  constructor(disk: Disk, work: () => Promise<void>) {
     super(disk)
+    this.work = work
   }
 
   override open(path: string, mode: 'read' | 'write' | 'create'): File {

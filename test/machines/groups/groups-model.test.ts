@@ -125,10 +125,13 @@ class Player extends Client {
 
 /** Checks that a generation has one leader, and that generations only grow, since the last election. */
 class Watch {
+  readonly harness: GroupsHarness
   readonly #leaders = new Map<number, string>()
   #generation = -1
 
-  constructor(readonly harness: GroupsHarness) {}
+  constructor(harness: GroupsHarness) {
+    this.harness = harness
+  }
 
   /** A static member may lead under a new id, so only the instance id before the last dash is compared. */
   leads(memberId: string, generation: number): void {

@@ -198,6 +198,20 @@ function checkGroup(group: Readonly<Group>): void {
 
 /** A client of the group `g`: remembers its id and generation as real ones do. */
 export class Client {
+  readonly harness: GroupsHarness
+  readonly name: string
+  readonly traits: {
+    readonly groupId?: string
+    readonly instanceId?: string
+    readonly sessionTimeoutMs?: number
+    readonly rebalanceTimeoutMs?: number
+    readonly protocols?: readonly string[]
+    readonly protocolType?: string
+    /** The metadata it sends, whatever the protocol. */
+    metadata?: Buffer
+    /** JoinGroup's version. */
+    readonly version?: number
+  }
   /** The id that its commits give to every topic. */
   topicId = topicId
   memberId = ''
@@ -206,9 +220,9 @@ export class Client {
   roster: readonly { readonly memberId: string }[] = []
 
   constructor(
-    readonly harness: GroupsHarness,
-    readonly name: string,
-    readonly traits: {
+    harness: GroupsHarness,
+    name: string,
+    traits: {
       readonly groupId?: string
       readonly instanceId?: string
       readonly sessionTimeoutMs?: number
@@ -220,7 +234,11 @@ export class Client {
       /** JoinGroup's version. */
       readonly version?: number
     } = {},
-  ) {}
+  ) {
+    this.harness = harness
+    this.name = name
+    this.traits = traits
+  }
 
   get groupId(): string {
     return this.traits.groupId ?? 'g'

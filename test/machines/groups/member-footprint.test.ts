@@ -176,7 +176,7 @@ t.test('a classic group stays small enough to be stored, whatever the heap', asy
 })
 
 t.test('memory.md says how many ordinary groups fit', async (t) => {
-  const page = readFileSync(new URL('../../../../docs/reference/memory.md', import.meta.url), 'utf8')
+  const page = readFileSync(new URL('../../../docs/reference/memory.md', import.meta.url), 'utf8')
   const subscribed = topics.slice(0, 3)
   function ordinary(protocol: string, members: number) {
     const stage = limitedStage(partBytes, 6)

@@ -129,14 +129,17 @@ export class TransactionsHarness {
 
 /** A client of one transactional id, which remembers its id and epoch. */
 export class TransactionalClient {
+  readonly harness: TransactionsHarness
+  readonly transactionVersion: 0 | 2
+  readonly transactionalId: string
   producerId = -1
   producerEpoch = -1
 
-  constructor(
-    readonly harness: TransactionsHarness,
-    readonly transactionVersion: 0 | 2,
-    readonly transactionalId = 'tx',
-  ) {}
+  constructor(harness: TransactionsHarness, transactionVersion: 0 | 2, transactionalId = 'tx') {
+    this.harness = harness
+    this.transactionVersion = transactionVersion
+    this.transactionalId = transactionalId
+  }
 
   /** @param isContinued asks for the next epoch of its id (KIP-360) */
   init({ timeoutMs = 60_000, isContinued = false } = {}): string {

@@ -11,7 +11,7 @@ import { Member } from '../../wire/observed-member.ts'
 import { type Context, sleep } from '../context.ts'
 
 const python = existsSync('/usr/bin/python3') ? '/usr/bin/python3' : 'python3'
-const script = fileURLToPath(new URL('../../../../test/nemesis/python/producer.py', import.meta.url))
+const script = fileURLToPath(new URL('../python/producer.py', import.meta.url))
 
 type Told =
   | {

@@ -11,7 +11,7 @@ import { type Definition, isInRange, sampleOf } from './samples.ts'
 type Message = Omit<Golden, 'bytes'>
 type Slot = Pick<Golden, 'file' | 'direction' | 'version'>
 
-const directory = fileURLToPath(new URL('../../../../test/protocol/recorder/', import.meta.url))
+const directory = fileURLToPath(new URL('./', import.meta.url))
 
 /** Every version and direction that lograft serves of Kafka's APIs. */
 export const servedSlots: readonly Slot[] = [...apiByKey.values()]

@@ -21,7 +21,7 @@ t.test(
   'a topic larger than the disks is read back after kills and an outage of the store',
   { skip, timeout },
   async (t) => {
-    const program = fileURLToPath(new URL('./tiered.js', import.meta.url))
+    const program = fileURLToPath(new URL('./tiered.ts', import.meta.url))
     const flags = ['--topic-mb', '300', '--disk-mb', '100', '--kills', '1', '--store', 'garage']
     const { code, stdout, stderr } = await attempt(process.execPath, [program, ...flags], {
       timeoutMs: timeout,

@@ -1,4 +1,4 @@
-/** `node build/test/remote/acceptance/tiered.js`: runs scenario.ts in namespaces of its own. */
+/** `node test/remote/acceptance/tiered.ts`: runs scenario.ts in namespaces of its own. */
 import { isInNamespaces, runInNamespaces, whyNoNamespaces } from '../../nemesis/namespaces.ts'
 import { argumentsOf, exitWithUsage } from '../../support/arguments.ts'
 import { kafkaJars } from '../../support/java.ts'
@@ -7,7 +7,7 @@ import { missing } from '../../wire/clients.ts'
 import { runScenario } from './scenario.ts'
 
 const usage = `
-usage: node build/test/remote/acceptance/tiered.js [FLAGS]
+usage: node test/remote/acceptance/tiered.ts [FLAGS]
 
 Writes a tiered topic to three brokers on small disks while leaders are killed and the store is down for a while.
 Java and librdkafka then read it back. It needs Linux and \`npm run test:install\`.

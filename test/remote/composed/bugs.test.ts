@@ -9,7 +9,7 @@ import { selectedUnits } from '../../support/units.ts'
 import { composedBugs, huntSteps } from './bugs.ts'
 import { Scenario } from './scenario.ts'
 
-const hunt = fileURLToPath(new URL('./hunt.js', import.meta.url))
+const hunt = fileURLToPath(new URL('./hunt.ts', import.meta.url))
 
 for (const { name, caughtBy } of selectedUnits(composedBugs)) {
   t.test(`the composed scenario finds that ${name}`, async (t) => {

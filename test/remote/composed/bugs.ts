@@ -11,7 +11,7 @@ export const composedBugs: readonly Bug[] = [
     edits: [
       edit('remote/restored-transactions', '(marker) => marker ?? []', '() => []'),
       edit('remote/restored-transactions', 'origin === topicId', 'true'),
-      edit('tools/backup/create/unmarked-transactions', 'return unmarked;', 'return [];'),
+      edit('tools/backup/create/unmarked-transactions', 'return unmarked', 'return [];'),
     ],
   },
   {
@@ -36,6 +36,12 @@ export const composedBugs: readonly Bug[] = [
     name: "a copy of a data directory takes the original's uploads for garbage",
     caughtBy: /^lost records/,
     seed: 0,
-    edits: [edit('remote/upload/own-history', 'owns(object) {', 'owns(object) { return true;')],
+    edits: [
+      edit(
+        'remote/upload/own-history',
+        "'baseOffset'>): boolean {",
+        "'baseOffset'>): boolean { return true;",
+      ),
+    ],
   },
 ]

@@ -68,6 +68,7 @@ const settings = {
 }
 
 export class Site extends Machines<VirtualClock> {
+  readonly name: string
   logs: Logs = { events: newLog(), state: newLog() }
   /** The brokers that run. */
   ids: readonly number[]
@@ -76,14 +77,11 @@ export class Site extends Machines<VirtualClock> {
   readonly #brokers = new Map<number, LocalBroker>()
   #client: Client | null = null
 
-  constructor(
-    surroundings: Surroundings,
-    readonly name: string,
-    size: number,
-  ) {
+  constructor(surroundings: Surroundings, name: string, size: number) {
     const { clock } = surroundings
     const random = surroundings.random.fork(name)
     super(clock, new SimNet({ clock, random }), random)
+    this.name = name
     this.#surroundings = surroundings
     this.#founders = Array.from({ length: size }, (_, at) => at + 1)
     this.ids = this.#founders

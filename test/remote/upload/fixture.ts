@@ -39,6 +39,7 @@ export const tieredSettings: SettingValues = {
 }
 
 export class TieredCluster {
+  readonly cluster: SimulatedCluster
   /** The test's own way to the bucket, which has no faults. */
   readonly store: SimObjectStore
   /** What `produce` has sent, as `<offset> <value>`. */
@@ -64,7 +65,8 @@ export class TieredCluster {
     )
   }
 
-  constructor(readonly cluster: SimulatedCluster) {
+  constructor(cluster: SimulatedCluster) {
+    this.cluster = cluster
     this.store = new SimObjectStore({ clock: cluster.clock, random: new SeededRandom(1) })
   }
 

@@ -6,10 +6,10 @@ import { AlterUserScramCredentials } from '../../../src/protocol/apis/alter-user
 import { ApiVersions } from '../../../src/protocol/apis/api-versions.ts'
 import { Fetch } from '../../../src/protocol/apis/fetch.ts'
 import { connect, portOf } from '../../broker/security/connect.ts'
+import { SecuredBrokers } from '../../http/access/secured.ts'
+import { openTail } from '../../http/access/tail.ts'
+import { basic } from '../../http/send.ts'
 import type { Client } from '../../server/fixture.ts'
-import { SecuredBrokers } from '../../services/http/access/secured.ts'
-import { openTail } from '../../services/http/access/tail.ts'
-import { basic } from '../../services/http/send.ts'
 import { whole } from '../../support/whole.ts'
 import { authenticate, logIn, scramFinal } from './fixture.ts'
 

@@ -223,7 +223,7 @@ t.test('a new certificate keeps its subject and its hosts where the settings dem
 t.test(
   'a DSA key, with which every handshake would fail, is reported and does not stop the other listeners',
   async (t) => {
-    const path = fileURLToPath(new URL('../../../../test/security/tls/openssl/dsa.pem', import.meta.url))
+    const path = fileURLToPath(new URL('./openssl/dsa.pem', import.meta.url))
     const listeners = 'PLAINTEXT://127.0.0.1:0,SSL://127.0.0.1:0'
     const { broker, events } = await start(t, { listeners, 'ssl.keystore.location': path })
     t.match(events.named('tls.key.unsupported'), whole([/listener SSL has a DSA key.*-keyalg RSA/]))

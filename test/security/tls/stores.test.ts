@@ -13,8 +13,7 @@ import { CertificateAuthority } from '../../support/certificates.ts'
 import { type SettingValues, settingsOf } from '../../support/settings.ts'
 import { temporaryDirectory } from './fixture.ts'
 
-const byKeytool = (name: string) =>
-  fileURLToPath(new URL(`../../../../test/security/tls/keytool/${name}`, import.meta.url))
+const byKeytool = (name: string) => fileURLToPath(new URL(`./keytool/${name}`, import.meta.url))
 const keytoolCertificate = new X509Certificate(readFileSync(byKeytool('certificate.pem')))
 const password = 'store-secret'
 const directory = temporaryDirectory()

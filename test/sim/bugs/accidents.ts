@@ -95,7 +95,11 @@ export const accidentBugs: readonly Bug[] = [
       { brokers: [1, 2, 3, 1001] },
     ),
     edits: [
-      edit('broker/readiness/host-readiness', '#holdsReplicas(id) {', '#holdsReplicas(id) { return false;'),
+      edit(
+        'broker/readiness/host-readiness',
+        '#holdsReplicas(id: number): boolean {',
+        '#holdsReplicas(id: number): boolean { return false;',
+      ),
     ],
   },
 ]

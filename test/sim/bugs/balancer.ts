@@ -53,6 +53,6 @@ export const balancerBugs: readonly Bug[] = [
     caughtBy: /healing without .* the controllers are/,
     seed: 1,
     scenario: onHosts([1, 2, 3, 4]),
-    edits: [edit('broker/balancer/balancer', 'await quorum.storeTarget([...others, successor]);', '')],
+    edits: [edit('broker/balancer/balancer', 'await quorum.storeTarget([...others, successor])', '')],
   },
 ]

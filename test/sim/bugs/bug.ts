@@ -21,11 +21,11 @@ export interface Bug {
   readonly edits?: readonly Edit[]
 }
 
-/** Replaces a text that a compiled file contains exactly once. The path is relative to src. */
+/** Replaces a text that a source contains exactly once. The path is relative to src. */
 export interface Edit {
   readonly file: string
   readonly find: string
   readonly put: string
 }
 
-export const edit = (file: string, find: string, put: string): Edit => ({ file: `${file}.js`, find, put })
+export const edit = (file: string, find: string, put: string): Edit => ({ file: `${file}.ts`, find, put })

@@ -9,7 +9,7 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { compiledPathOf, root } from '../../runner/tiers.ts'
+import { root } from '../../runner/tiers.ts'
 import { pathsBelow } from '../../support/checkout-files.ts'
 import type { Bug } from './bug.ts'
 
@@ -46,7 +46,7 @@ export async function bugsAffectedBy(changed: ReadonlySet<string>, bugs: readonl
     const imported = importsOf(definition, sources.get(definition) ?? '').filter(
       (path) => path.startsWith(bugsDirectory) || (plant !== undefined && path.startsWith('src/')),
     )
-    const code = edits.map(({ file }) => `src/${file.replace(/js$/, 'ts')}`)
+    const code = edits.map(({ file }) => `src/${file}`)
     const files = [...code, definition, ...imported, ...checkers]
     return checkers.length === 0 || definition === '' || files.some((path) => changed.has(path))
   })
@@ -56,7 +56,7 @@ export async function bugsAffectedBy(changed: ReadonlySet<string>, bugs: readonl
 async function definitionsIn(files: readonly (readonly [string, string])[]): Promise<Map<string, string>> {
   const definitions = new Map<string, string>()
   for (const [path] of files.filter(([, text]) => text.includes('caughtBy'))) {
-    const exported: Record<string, unknown> = await import(pathToFileURL(compiledPathOf(path)).href)
+    const exported: Record<string, unknown> = await import(pathToFileURL(join(root, path)).href)
     const bugs = Object.values(exported).filter(Array.isArray).flat() as Partial<Bug>[]
     for (const { name } of bugs) if (name !== undefined) definitions.set(name, path)
   }

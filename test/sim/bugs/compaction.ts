@@ -3,7 +3,7 @@ import { type Bug, edit } from './bug.ts'
 import { clusterWith, compacting, missedMarkers, missedTombstones } from './scenarios.ts'
 
 const ignoreOfflineReplicas = [
-  edit('broker/partitions/removal-offset', 'hold(nodeId, report);', 'continue;'),
+  edit('broker/partitions/removal-offset', 'hold(nodeId, report)', 'continue;'),
   // A follower that learns the leader's removal offset would copy the log again, and so hide the bug.
   edit('replica/log-summary', 'Math.min(log.removalOffset, log.end)', '0'),
 ]

@@ -42,7 +42,7 @@ export const damageBugs: readonly Bug[] = [
     caughtBy: /is acknowledged on the disks/,
     seed: 0,
     scenario: (plan) => withDamage(plan, { ...scrubbed, replicas: 5, interrupted: 'partition' }),
-    edits: [edit('replica/required-majority', 'this.#count = count;', ';')],
+    edits: [edit('replica/required-majority', 'this.#count = count', ';')],
   },
   {
     name: 'a start sets a replica with a hole aside',

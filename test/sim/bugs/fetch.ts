@@ -11,7 +11,7 @@ export const fetchBugs: readonly Bug[] = [
     edits: [
       edit(
         'broker/partitions/partition',
-        'return this.replica.highWatermark;',
+        'return this.replica.highWatermark',
         'return this.replica.log.end;',
       ),
       edit('broker/partitions/partition', 'Math.min(boundOffset, this.replica.highWatermark)', 'boundOffset'),
@@ -22,6 +22,6 @@ export const fetchBugs: readonly Bug[] = [
     caughtBy: /^session-stale:/,
     seed: 0,
     scenario: (plan) => ({ ...threeBrokers()(plan), hasRacks: true, checksSessions: true }),
-    edits: [edit('broker/fetch/fetch-session', 'entry.watch(partition);', 'entry.watch(null);')],
+    edits: [edit('broker/fetch/fetch-session', 'entry.watch(partition)', 'entry.watch(null);')],
   },
 ]

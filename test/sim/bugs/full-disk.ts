@@ -43,7 +43,7 @@ export const fullDiskBugs: readonly Bug[] = [
     caughtBy: /^full disks on a minority stop /,
     seed: 0,
     scenario: fullMinority(200_000_000),
-    edits: [edit('replica/leader-choice', 'return toBest(withSpace, condition);', 'return null;')],
+    edits: [edit('replica/leader-choice', 'return toBest(withSpace, condition)', 'return null;')],
   },
   {
     name: 'a full disk is taken for a broken one',

@@ -30,7 +30,7 @@ export const fullMajorityBugs: readonly Bug[] = [
     caughtBy: /^reads of .* on full disks/,
     seed: 0,
     scenario: fullMajority(),
-    edits: [edit('replica/read-only-leader', 'onReadOnly();', '')],
+    edits: [edit('replica/read-only-leader', 'onReadOnly()', '')],
   },
   {
     name: 'retention skips a read-only leader',

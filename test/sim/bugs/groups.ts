@@ -55,7 +55,7 @@ export const groupBugs: readonly Bug[] = [
     caughtBy: /^group-two-owners:/,
     seed: 0,
     scenario: withGroup(),
-    edits: [edit(reconcile, 'return owner === undefined || owner === id;', 'return true;')],
+    edits: [edit(reconcile, 'return owner === undefined || owner === id', 'return true;')],
   },
   {
     name: 'a commit with any older member epoch is accepted',
@@ -72,7 +72,7 @@ export const groupBugs: readonly Bug[] = [
     edits: [
       edit(
         'machines/groups/modern/consumer-heartbeat',
-        "edit.renew(member, 'stop', acknowledged);",
+        "edit.renew(member, 'stop', acknowledged)",
         "progress === member.progress || edit.renew(member, 'stop', acknowledged);",
       ),
     ],
@@ -92,7 +92,7 @@ export const groupBugs: readonly Bug[] = [
     edits: [
       edit(
         'handlers/share/share-request',
-        'await result.written?.commit();',
+        'await result.written?.commit()',
         'result.written?.commit().catch(() => {});',
       ),
     ],
@@ -129,7 +129,7 @@ export const groupBugs: readonly Bug[] = [
     scenario: withQueue(),
     edits: [
       edit(sharePartition, 'if (span?.owner === null)', 'if (span !== undefined)'),
-      edit(sharePartition, 'if (span.owner !== null)\n                continue;', ''),
+      edit(sharePartition, 'if (span.owner !== null) continue', ''),
     ],
   },
   {

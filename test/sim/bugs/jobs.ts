@@ -78,7 +78,7 @@ export const jobBugs: readonly Bug[] = [
       ],
       { deliveryLimit: 5 },
     ),
-    edits: [edit(archiver, 'await writer.commit();', '')],
+    edits: [edit(archiver, 'await writer.commit()', '')],
   },
   {
     name: 'a lease ends with its connection',

@@ -68,7 +68,7 @@ export const lifeCycleBugs: readonly Bug[] = [
     seed: 0,
     scenario: recreating,
     edits: [
-      edit('machines/groups/topics', 'removeTopic(record, name, topicIds[at]);', 'void [record, name, at];'),
+      edit('machines/groups/topics', 'removeTopic(record, name, topicIds[at])', 'void [record, name, at];'),
       edit('broker/groups/deleted-topics', 'if (unknown === undefined)', 'if (true)'),
     ],
   },

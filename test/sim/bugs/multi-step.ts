@@ -80,7 +80,7 @@ export const multiStepBugs: readonly Bug[] = [
       edit('replica/raft-driver', 'assert(isWritten', 'assert(true'),
       // The log has the same check, so both are removed.
       edit('log/durability', 'if (end.position < this.#syncEnd.position)', 'if (false)'),
-      edit('log/positions', 'assertOrder() {', 'assertOrder() { return;'),
+      edit('log/positions', 'assertOrder(): void {', 'assertOrder(): void { return;'),
       edit(
         'log/positions',
         'return Math.max(',

@@ -58,21 +58,21 @@ export const storageBugs: readonly Bug[] = [
     caughtBy: /^ack-contract /,
     seed: 0,
     scenario: repeatedlyKilled,
-    edits: [edit('replica/acknowledgements', 'return this.#log.offsetAt(this.#log.writtenPosition);', 'return this.#log.end;')], // biome-ignore format: one edit
+    edits: [edit('replica/acknowledgements', 'return this.#log.offsetAt(this.#log.writtenPosition)', 'return this.#log.end;')], // biome-ignore format: one edit
   },
   {
     name: 'a buffer is reused before the second follower has been sent it',
     caughtBy:
       /(writes|appends) a released buffer|must hold: (each reference is released once|a queued batch does not change)/,
     seed: 0,
-    edits: [edit('replica/follower-reads', 'retainAll(read.entries.batches);', 'void 0;')],
+    edits: [edit('replica/follower-reads', 'retainAll(read.entries.batches)', 'void 0;')],
   },
   {
     name: 'batches stay in the freed ring after a failed flush',
     caughtBy: /the ring is reused although the segment/,
     seed: 0,
     scenario: flushesOnFullDisk,
-    edits: [edit('log/tail/tail', 'this.#parts.segments.active?.unflushed?.detach();', 'void 0;')],
+    edits: [edit('log/tail/tail', 'this.#parts.segments.active?.unflushed?.detach()', 'void 0;')],
   },
   {
     name: 'synchronous calls wait for a hung disk without a deadline',

@@ -69,7 +69,7 @@ export const tieringBugs: readonly Bug[] = [
     edits: [
       edit(
         uploader,
-        'const from = uploadedEnd(this.#manifest);',
+        'const from = uploadedEnd(this.#manifest)',
         `const from = this.resumed ? uploadedEnd(this.#manifest) : log.segmentSummaries.find((one) => one.endOffset === to).baseOffset;
         this.resumed = true;`,
       ),
@@ -124,7 +124,7 @@ export const tieringBugs: readonly Bug[] = [
     edits: [
       edit(
         'remote/upload/own-history',
-        'const isCurrent = this.#isCopyCurrent;',
+        'const isCurrent = this.#isCopyCurrent',
         'const isCurrent = this.isClaimed && this.copiedEnd >= (this.#leadership.manifest.entries.at(-1)?.endOffset ?? 0);',
       ),
     ],

@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import t from 'tap'
 
-const embedded = fileURLToPath(new URL('../../../src/testkit/embedded/embedded.js', import.meta.url))
+const embedded = fileURLToPath(new URL('../../../src/testkit/embedded/embedded.ts', import.meta.url))
 const program = `
   const { startCluster } = await import(${JSON.stringify(embedded)})
   const cluster = await startCluster({ nodes: 3, http: true })
@@ -29,7 +29,7 @@ t.test('in a test process it may be forgotten', async (t) => {
 })
 
 t.test('in a test process its client may be forgotten, too, and what is awaited completes', async (t) => {
-  const client = fileURLToPath(new URL('../../../client/client.js', import.meta.url))
+  const client = fileURLToPath(new URL('../../../client/client.ts', import.meta.url))
   const withClient = `
     const { Client } = await import(${JSON.stringify(client)})
     const client = new Client({ bootstrap: cluster.bootstrap, requestTimeoutMs: 90_000 })

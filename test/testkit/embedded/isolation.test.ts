@@ -62,13 +62,15 @@ t.test('no code that `lograft start` can load injects faults or sets the hooks o
     if (reached.has(url.href)) return
     const code = readFileSync(url, 'utf8')
     reached.set(url.href, code)
-    for (const [, path = ''] of code.matchAll(/(?:from|import\(?)\s*['"](\.[^'"]+\.js)['"]/g))
+    for (const [, path = ''] of code.matchAll(/(?:from|import\(?)\s*['"](\.[^'"]+\.ts)['"]/g))
       visit(new URL(path, url))
   }
-  visit(new URL('../../../src/tools/cli/commands/start.js', import.meta.url))
-  const files = [...reached.keys()].map((href) => href.slice(href.lastIndexOf('/build/') + '/build/'.length))
+  visit(new URL('../../../src/tools/cli/commands/start.ts', import.meta.url))
+  const files = [...reached.keys()].map((href) =>
+    href.slice(new URL('../../../', import.meta.url).href.length),
+  )
   t.ok(
-    files.includes('src/server/dispatch.js') && files.includes('src/services/http/application.js'),
+    files.includes('src/server/dispatch.ts') && files.includes('src/http/application.ts'),
     'static and dynamic imports are followed',
   )
   t.strictSame(
@@ -77,6 +79,6 @@ t.test('no code that `lograft start` can load injects faults or sets the hooks o
   )
   t.strictSame(
     files.filter((_, at) => /\bembedding\b/.test([...reached.values()][at] ?? '')),
-    ['src/main.js'],
+    ['src/main.ts'],
   )
 })

@@ -136,7 +136,7 @@ t.test('a request in an HTTP/2 session from before the seed fails it, and closes
 t.test('the pipes and the IPC channel of a test runner work during a seed', async (t) => {
   const script = `
     import { Socket } from 'node:net'
-    import { simulate } from '${import.meta.resolve('../../../src/testkit/simulate/testing.js')}'
+    import { simulate } from '${import.meta.resolve('../../../src/testkit/simulate/testing.ts')}'
     const report = new Socket({ fd: 3, readable: false })
     await simulate({ faults: [], nodes: 1, http: false, summary: false }, () => {
       console.log('log')

@@ -43,7 +43,7 @@ t.test(
   async (t) => {
     const program = `
     globalThis.fetch = async (url, init) => /* msw's source mentions Undici, too. */ Object.keys(init).join()
-    const { replayed } = await import(${JSON.stringify(new URL('failures.js', import.meta.url))})
+    const { replayed } = await import(${JSON.stringify(new URL('failures.ts', import.meta.url))})
     console.log(await replayed(() => fetch('https://pay.example', { method: 'POST' })))`
     const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program])
     t.equal(stdout, 'method\n')
@@ -51,7 +51,7 @@ t.test(
 )
 
 t.test('the registry bypasses a stub of fetch that was installed before lograft/testing', async (t) => {
-  const testing = new URL('../../../src/testkit/simulate/testing.js', import.meta.url)
+  const testing = new URL('../../../src/testkit/simulate/testing.ts', import.meta.url)
   const program = `
     globalThis.fetch = async () => new Response('stub')
     const { simulate } = await import(${JSON.stringify(testing)})

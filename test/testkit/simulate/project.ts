@@ -5,7 +5,7 @@ import type { Test } from 'tap'
 import { type Files, writeFiles } from '../../package/installed.ts'
 
 /** For the imports of a program. */
-export const clientUrl = new URL('../../../client/client.js', import.meta.url).href
+export const clientUrl = new URL('../../../client/client.ts', import.meta.url).href
 
 /** Writes the files of a program to a new directory, and returns a function that gives their paths. */
 export function project(t: Test, files: Files): (name: string) => string {

@@ -35,6 +35,9 @@ export async function run(t: Test, options: ClusterOptions = {}): Promise<Runnin
 }
 
 export class Site {
+  private readonly t: Test
+  readonly cluster: Cluster
+  readonly client: Client
   readonly warnings: string[] = []
   /** Called before each operation of the disk. */
   onOperation: (operation: DiskOperation) => DiskFault | undefined = () => undefined
@@ -56,11 +59,11 @@ export class Site {
     return new Site(t, cluster, client)
   }
 
-  private constructor(
-    private readonly t: Test,
-    readonly cluster: Cluster,
-    readonly client: Client,
-  ) {}
+  private constructor(t: Test, cluster: Cluster, client: Client) {
+    this.t = t
+    this.cluster = cluster
+    this.client = client
+  }
 
   get world() {
     return { ...nodeWorld(), disk: this.disk.mount() }

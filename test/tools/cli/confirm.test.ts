@@ -5,7 +5,7 @@ import t from 'tap'
 import { noTerminal, PseudoTerminal, shellLine } from './pseudo-terminal.ts'
 
 function askUnderCi(): PseudoTerminal {
-  const module = new URL('../../../src/tools/cli/confirm.js', import.meta.url)
+  const module = new URL('../../../src/tools/cli/confirm.ts', import.meta.url)
   const program = `import('${module}').then(({ confirm }) => confirm('Sure?', {}))`
   return new PseudoTerminal(shellLine([process.execPath, '-e', program]), { env: { CI: 'true' } })
 }

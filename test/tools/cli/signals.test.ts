@@ -19,8 +19,8 @@ const skip = process.platform === 'win32' && 'platform: a process cannot send SI
 const urlOf = (path: string): string =>
   JSON.stringify(new URL(`../../../src/tools/cli/${path}`, import.meta.url))
 const commands = [
-  ['a broker', 1, `(await import(${urlOf('start/process.js')})).firstSignal({ write() {} }).then(stop)`],
-  ['a client', 130, `(await import(${urlOf('terminal.js')})).interruptSignal().onabort = stop`],
+  ['a broker', 1, `(await import(${urlOf('start/process.ts')})).firstSignal({ write() {} }).then(stop)`],
+  ['a client', 130, `(await import(${urlOf('terminal.ts')})).interruptSignal().onabort = stop`],
 ] as const
 
 for (const [name, status, listen] of commands) {

@@ -11,7 +11,7 @@ import { expectedOutput } from '../../support/expected-output.ts'
 import { freePort } from '../../support/ports.ts'
 import { lograft } from './executable.ts'
 
-const golden = new URL('../../../../test/tools/cli/help.txt', import.meta.url)
+const golden = new URL('./help.txt', import.meta.url)
 
 t.test('the help texts', async (t) => {
   const commands = [
@@ -77,9 +77,7 @@ t.test('help prints what --help prints', async (t) => {
 
 t.test('version', async (t) => {
   const { code, stdout } = await lograft(['--version'])
-  const { version } = JSON.parse(
-    readFileSync(new URL('../../../../package.json', import.meta.url), 'utf8'),
-  ) as {
+  const { version } = JSON.parse(readFileSync(new URL('../../../package.json', import.meta.url), 'utf8')) as {
     version: string
   }
   t.same([code, stdout], [0, `${version}\n`])

@@ -58,7 +58,7 @@ function running(t: Test, peer: Peer<Position & { event: string }>): RunningCons
   }
 }
 
-const javaSource = fileURLToPath(new URL('../../../../test/wire/java/Positions.java', import.meta.url))
+const javaSource = fileURLToPath(new URL('../../wire/java/Positions.java', import.meta.url))
 
 const consumers: Readonly<Record<string, StartConsumer>> = {
   java: async (t, bootstrap, reset) =>

@@ -13,6 +13,7 @@ const groupsTopic = '__consumer_offsets'
 
 /** Three brokers with the topic 'orders'. Broker 1 is the survivor. */
 class Scenario {
+  private readonly cluster: SimulatedCluster
   #earlier: Files = new Map()
 
   static run(work: (scenario: Scenario, cluster: SimulatedCluster) => Promise<void>, more?: SettingValues) {
@@ -24,7 +25,9 @@ class Scenario {
     })
   }
 
-  private constructor(private readonly cluster: SimulatedCluster) {}
+  private constructor(cluster: SimulatedCluster) {
+    this.cluster = cluster
+  }
 
   /** The survivor's replicas that `strike` names will end here. */
   async fallBehind(): Promise<void> {

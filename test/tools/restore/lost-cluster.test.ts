@@ -17,7 +17,7 @@ import { tiered } from '../tiered-site.ts'
 const timeout = 300_000
 t.setTimeout(timeout)
 
-const page = readFileSync(new URL('../../../../docs/tiered-storage.md', import.meta.url), 'utf8')
+const page = readFileSync(new URL('../../../docs/tiered-storage.md', import.meta.url), 'utf8')
 const procedure = page.slice(page.indexOf('## Restore a topic from the store'))
 
 interface Place {

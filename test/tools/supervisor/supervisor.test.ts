@@ -13,6 +13,9 @@ const fenced: BrokerEnding = { kind: 'failed', reason: 'fenced', isPermanent: tr
 const removed: BrokerEnding = { kind: 'removed', reason: 'removed' }
 
 class FakeProcess {
+  readonly nodeId: number
+  readonly servesHttp: boolean
+  readonly cluster: Cluster
   readonly pid = 1
   readonly ended: Promise<BrokerEnding>
   end: (ending: BrokerEnding) => void = () => {}
@@ -20,11 +23,10 @@ class FakeProcess {
   readiness: Readiness = { isReady: true, status: 'ready' }
   hostReadiness: unknown = null
 
-  constructor(
-    readonly nodeId: number,
-    readonly servesHttp: boolean,
-    readonly cluster: Cluster,
-  ) {
+  constructor(nodeId: number, servesHttp: boolean, cluster: Cluster) {
+    this.nodeId = nodeId
+    this.servesHttp = servesHttp
+    this.cluster = cluster
     this.ended = new Promise((resolve) => (this.end = resolve))
   }
 

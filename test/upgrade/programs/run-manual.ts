@@ -83,7 +83,7 @@ function install(): string {
   const lograft = join(directory, 'application/node_modules/lograft')
   for (const path of ['package.json', 'build/bundle'])
     cpSync(join(root, path), join(lograft, path), { recursive: true, preserveTimestamps: true })
-  execFileSync(process.execPath, [join(root, 'build/scripts/commonjs.js'), lograft])
+  execFileSync(process.execPath, [join(root, 'scripts/commonjs.ts'), lograft])
   // The previous manual uses an SDK of OpenTelemetry that needs an older API than the checkout has.
   for (const name of ['jest', 'vitest', '@opentelemetry'])
     symlinkSync(join(smokeTools.modules, name), join(lograft, '..', name))
@@ -112,7 +112,7 @@ async function runSession(t: Test, application: string, { files, script }: Sessi
   writeFiles(cwd, { 'package.json': '{}', ...files })
   const prelude = shell(`cd ${quote(cwd)}
 export PATH=${quote(join(root, 'node_modules/.bin'))}:${quote(join(smokeTools.modules, '.bin'))}:"$PATH" XDG_CONFIG_HOME="$PWD/config" TMPDIR=${quote(application)} no_proxy='*'
-export MANUAL_PORTS='${JSON.stringify(ports)}' NODE_OPTIONS=--import=${quote(new URL('default-ports.js', import.meta.url).href)}`)
+export MANUAL_PORTS='${JSON.stringify(ports)}' NODE_OPTIONS=--import=${quote(new URL('default-ports.ts', import.meta.url).href)}`)
   const local = (shell(functions) + script)
     .replace(/\b(broker-1|staging)(?=:\d)/g, '127.0.0.1')
     .replaceAll(' /backups/', ' backups/')

@@ -5,12 +5,14 @@
  * them. To check the expectations themselves, set LOGRAFT_TEST_APACHE_KAFKA=1. Kafka 4.3.1 fails two: it rejects the
  * SCRAM nonce of librdkafka 2.0, and kafkajs reports an expired token there as an illegal SASL state.
  */
+
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import kafkajs from 'kafkajs'
 import t, { type Test } from 'tap'
 import { Client } from '../../../client/client.ts'
+import { built } from '../../support/build.ts'
 import { formatProperties, kafkaJars, patienceMs } from '../../support/java.ts'
 import { lograft } from '../../tools/cli/executable.ts'
 import { missing, PYTHON, python, run } from '../clients.ts'
@@ -99,7 +101,7 @@ t.test('Java, also with re-authentication', { skip: kafkaJars.skip }, (t) =>
         writeFileSync(join(broker.directory, one.name), formatProperties(javaProperties(broker, one)))
         return join(broker.directory, one.name)
       })
-      const source = fileURLToPath(new URL('../../../../test/wire/java/Secured.java', import.meta.url))
+      const source = fileURLToPath(new URL('../java/Secured.java', import.meta.url))
       const allowed = `-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=${broker.tokenUrl}`
       const { stdout } = await run('java', [allowed, ...kafkaJars.javaArguments(source, files)], {
         timeoutMs: patienceMs,
@@ -167,7 +169,7 @@ t.test(
   'the examples in docs/security.md',
   { skip: missing('kcat', 'kafka') || kafkaJars.skip },
   async (t) => {
-    const root = fileURLToPath(new URL('../../../../', import.meta.url))
+    const root = fileURLToPath(new URL('../../../', import.meta.url))
     const sectionOf = (path: string, heading: string) =>
       readFileSync(join(root, path), 'utf8')
         .split(/^## /m)
@@ -186,7 +188,7 @@ t.test(
     await using own = new Client({ bootstrap: broker.addresses.OPEN })
     await own.admin().createTopics([{ name: 'documented' }])
     // Inside the package, so that the programs find their imports.
-    const directory = mkdtempSync(join(root, 'build/docs-'))
+    const directory = mkdtempSync(built('docs-'))
     t.teardown(() => rmSync(directory, { recursive: true, force: true }))
     const cli = (file: string) => lograft(['topic', 'list', '--command-config', file])
     const tool = (file: string) => [

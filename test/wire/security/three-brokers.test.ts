@@ -17,7 +17,7 @@ import { authorization, loginModules, password } from './secured-broker.ts'
 t.setTimeout(8 * patienceMs)
 
 const { LOGRAFT_PYTHON: python = join(toolsDirectory, 'python/bin/python') } = process.env
-const source = (path: string) => fileURLToPath(new URL(`../../../../test/wire/${path}`, import.meta.url))
+const source = (path: string) => fileURLToPath(new URL(`../${path}`, import.meta.url))
 const mechanism = 'SCRAM-SHA-512'
 
 const directory = newDirectory(t)

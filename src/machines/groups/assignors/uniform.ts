@@ -35,13 +35,14 @@ interface TopicState {
 }
 
 class Holder {
+  readonly member: Assignee
+  readonly pool: Pool
   readonly partitions = new Map<Audience, PartitionKey[]>()
   load = 0
 
-  constructor(
-    readonly member: Assignee,
-    readonly pool: Pool,
-  ) {
+  constructor(member: Assignee, pool: Pool) {
+    this.member = member
+    this.pool = pool
     pool.byLoad.set(this, 0)
   }
 

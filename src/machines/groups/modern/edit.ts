@@ -21,16 +21,18 @@ import {
 import { type Holdings, holdingsOf, listHoldings, noPartitions } from './partitions.ts'
 
 export class Edit {
+  readonly group: Readonly<ModernGroup>
+  readonly context: Context
   readonly changes: GroupChange[] = []
   readonly volatile: GroupVolatile[] = []
   readonly replies: ReplyTo<GroupReply>[] = []
   #isBumped = false
 
   /** @param group the group before this edit, whose changes are not applied to it */
-  constructor(
-    readonly group: Readonly<ModernGroup>,
-    readonly context: Context,
-  ) {}
+  constructor(group: Readonly<ModernGroup>, context: Context) {
+    this.group = group
+    this.context = context
+  }
 
   /** Starts the edit of a new group, which replaces a classic group with its id. @throws Refused POLICY_VIOLATION */
   static creating(

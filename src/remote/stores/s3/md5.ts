@@ -29,7 +29,7 @@ const tasks = {
 
 export const md5Program: TaskProgram<typeof tasks> = {
   name: 'lograft-md5',
-  path: 'remote/stores/s3/md5-thread.js',
+  path: 'remote/stores/s3/md5-thread.ts',
   errors: [],
   timeoutMs: 60_000,
   load: async () => tasks,

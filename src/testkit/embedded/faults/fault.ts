@@ -16,14 +16,13 @@ export interface Fault {
 
 /** The state of a fault, for the code that carries it out. */
 export class FaultState {
+  readonly method: string
   fired = 0
   readonly #times: number
   #cleanups: Set<() => void> | null = new Set()
 
-  constructor(
-    readonly method: string,
-    times = Infinity,
-  ) {
+  constructor(method: string, times = Infinity) {
+    this.method = method
     this.#times = times
   }
 

@@ -233,9 +233,9 @@ function checkSelectable(method: string, match: RequestMatch): void {
   const { api } = match
   if (api === undefined) return
   const shape = apiHandlers.find((handler) => handler.api.name === api)?.api.requestShape ?? {}
-  for (const of of ['topic', 'partition', 'group'] as const) {
-    const isNamed = hasRowsOf(rowLists[api], of) || (of === 'group' && 'groupId' in shape)
-    if (match[of] !== undefined && !isNamed)
-      throw new TypeError(`${method}: ${api} requests cannot be selected by ${of}; use clientId or broker`)
+  for (const field of ['topic', 'partition', 'group'] as const) {
+    const isNamed = hasRowsOf(rowLists[api], field) || (field === 'group' && 'groupId' in shape)
+    if (match[field] !== undefined && !isNamed)
+      throw new TypeError(`${method}: ${api} requests cannot be selected by ${field}; use clientId or broker`)
   }
 }

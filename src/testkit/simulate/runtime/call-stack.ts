@@ -37,14 +37,10 @@ export const isRuntimeFrame = (frame: string): boolean =>
   runtimeDirectory !== undefined && frame.includes(runtimeDirectory)
 
 /** A linked lograft is not under node_modules. */
-const ownRoot = /^(.+?\/)(?:build\/(?:bundle|commonjs)|(?:build\/)?src\/testkit)\//.exec(
-  runtimeDirectory ?? '',
-)?.[1]
+const ownRoot = /^(.+?\/)(?:build\/(?:bundle|commonjs)|src\/testkit)\//.exec(runtimeDirectory ?? '')?.[1]
 const ownDirectories = [
   'src',
   'client',
-  'build/src',
-  'build/client',
   'build/bundle',
   'build/commonjs',
   'build/kafkajs',

@@ -44,6 +44,7 @@ export function entriesExcept(disk: Disk, path: string, ignored: readonly string
 }
 
 export class BackupDirectory {
+  readonly path: string
   readonly #disk: Disk
   readonly #files: { readonly disk: Disk; readonly files: FilePool }
   /** The object writes in progress, by checksum. Equal objects share one, as they have the same temporary file. */
@@ -51,10 +52,8 @@ export class BackupDirectory {
   /** The directories known to be durable, relative to `path`. Others may exist without having been synced. */
   readonly #durableDirectories = new Set(['.'])
 
-  constructor(
-    disk: Disk,
-    readonly path: string,
-  ) {
+  constructor(disk: Disk, path: string) {
+    this.path = path
     this.#disk = disk
     this.#files = { disk, files: new FilePool({ disk, openMax: 64 }) }
   }

@@ -41,11 +41,19 @@ function separateIfUnmarked(chunk: Buffer, at: number, copy: PartitionCopy): voi
 }
 
 export class LogRestorer {
+  private readonly broker: StoppedBroker
+  private readonly directory: Pick<BackupDirectory, 'readObject'>
+  private readonly progress: Pick<BackupProgress, 'advance'>
+
   constructor(
-    private readonly broker: StoppedBroker,
-    private readonly directory: Pick<BackupDirectory, 'readObject'>,
-    private readonly progress: Pick<BackupProgress, 'advance'>,
-  ) {}
+    broker: StoppedBroker,
+    directory: Pick<BackupDirectory, 'readObject'>,
+    progress: Pick<BackupProgress, 'advance'>,
+  ) {
+    this.broker = broker
+    this.directory = directory
+    this.progress = progress
+  }
 
   /** Starts a log with the image of its machine, as a leader does for a follower. @throws Faulted */
   async restoreImage(name: string, image: Buffer): Promise<void> {

@@ -32,11 +32,14 @@ export class Latencies {
 }
 
 class Period {
+  readonly startMs: number
   readonly latencies = new Latencies()
   records = 0
   bytes = 0
 
-  constructor(readonly startMs: number) {}
+  constructor(startMs: number) {
+    this.startMs = startMs
+  }
 
   add(records: number, bytes: number, latencyMs: number): void {
     this.records += records

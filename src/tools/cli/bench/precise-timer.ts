@@ -8,7 +8,7 @@ import { WorkerThread } from '../../../io/worker-thread.ts'
 
 export class PreciseTimer {
   readonly #thread = new WorkerThread<number, true>(
-    threadFile('tools/cli/bench/sleeper-thread.js'),
+    threadFile('tools/cli/bench/sleeper-thread.ts'),
     'lograft-timer',
   )
 

@@ -45,6 +45,8 @@ interface PartitionSummary {
 
 /** Counts lines and records for the summary at the end. */
 class DeliveryReport {
+  readonly topic: string
+  readonly isTyped: boolean
   lines = 0
   sent = 0
   failed = 0
@@ -57,10 +59,10 @@ class DeliveryReport {
   isTopicNew = false
 
   /** @param isTyped whether a person types the lines, who sees the result of each at once */
-  constructor(
-    readonly topic: string,
-    readonly isTyped: boolean,
-  ) {}
+  constructor(topic: string, isTyped: boolean) {
+    this.topic = topic
+    this.isTyped = isTyped
+  }
 
   /** The delivery callback that all records share, because a closure for each would cost more than the record. */
   readonly add = (error: KafkaError | null, metadata: RecordMetadata | null): void => {

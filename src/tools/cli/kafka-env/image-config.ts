@@ -13,6 +13,7 @@ export interface ImageSetting {
  * `unused` until something takes it, so that none is dropped without a warning.
  */
 export class ImageConfig {
+  readonly files: ContainerFiles
   readonly settings = new Map<string, ImageSetting>()
   readonly unused: Map<string, string>
   readonly warnings: string[] = []
@@ -23,11 +24,8 @@ export class ImageConfig {
   readonly #configured: ReadonlyMap<string, string>
 
   /** @param configured the settings of --config and LOGRAFT_*, which variables override and defaults do not */
-  constructor(
-    variables: Environment,
-    readonly files: ContainerFiles,
-    configured: ReadonlyMap<string, string>,
-  ) {
+  constructor(variables: Environment, files: ContainerFiles, configured: ReadonlyMap<string, string>) {
+    this.files = files
     this.#configured = configured
     const entries = Object.entries(variables).map(([name, text = '']) => [name, text] as const)
     this.unused = new Map(entries.sort(([a], [b]) => (a < b ? -1 : 1)))

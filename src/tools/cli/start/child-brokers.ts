@@ -18,7 +18,7 @@ export function forkConfiguredBroker(
   const isOfHost = scrapeHost !== undefined
   const heap = { memoryBytes: memoryLimit() / brokers, heapBytes: heapLimit(), nodeFlags: givenNodeFlags() }
   return forkBroker<BrokerLaunch>({
-    program: threadFile('tools/cli/start/host-broker.js'),
+    program: threadFile('tools/cli/start/host-broker.ts'),
     nodeFlags: [...process.execArgv, ...heapFlags(brokers), ...(isOfHost ? initialHeapFlags(heap) : [])],
     launch: {
       options: { ...options, settings: options.settings.snapshot() },

@@ -20,14 +20,12 @@ export interface OpenBroker {
 
 export class StartFailed extends Error {
   override name = 'StartFailed'
+  readonly isPermanent: boolean
 
   /** @param isPermanent whether every start would fail in the same way */
-  constructor(
-    message: string,
-    readonly isPermanent: boolean,
-    cause: unknown,
-  ) {
+  constructor(message: string, isPermanent: boolean, cause: unknown) {
     super(message, { cause })
+    this.isPermanent = isPermanent
   }
 }
 

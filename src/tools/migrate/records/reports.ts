@@ -25,12 +25,11 @@ export type ProblemKind =
 /** Why a partition cannot be copied, or how it differs between source and target. The message omits its name. */
 export class CopyProblem extends Error {
   override name = 'CopyProblem'
-  constructor(
-    readonly kind: ProblemKind,
-    message: string,
-    options?: ErrorOptions,
-  ) {
+  readonly kind: ProblemKind
+
+  constructor(kind: ProblemKind, message: string, options?: ErrorOptions) {
     super(message, options)
+    this.kind = kind
   }
 }
 

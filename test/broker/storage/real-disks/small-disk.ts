@@ -24,13 +24,11 @@ function run(program: string, ...args: (string | number)[]): void {
 }
 
 export class SmallDisk {
+  readonly path: string
+
   /** On btrfs, files are compressed, and the limit is a quota that `statfs` does not show. */
-  constructor(
-    readonly path: string,
-    fileSystem: FileSystem,
-    freeBytes: number,
-    imageBytes = imageBytesMin,
-  ) {
+  constructor(path: string, fileSystem: FileSystem, freeBytes: number, imageBytes = imageBytesMin) {
+    this.path = path
     mkdirSync(path)
     if (fileSystem === 'tmpfs') run('mount', '-t', 'tmpfs', '-o', 'size=128m', 'lograft-small', path)
     else {

@@ -3,7 +3,7 @@ import t from 'tap'
 import { Node } from '../../../support/node.ts'
 import { runScenarios, scenarioSettings } from './scenarios.ts'
 
-const file = new URL('../../../../../test/handlers/groups/conformance/kafka.json', import.meta.url)
+const file = new URL('./kafka.json', import.meta.url)
 const recorded = JSON.parse(readFileSync(file, 'utf8')) as Record<string, string[]>
 
 /** Kafka's response, and the one that lograft gives instead. */

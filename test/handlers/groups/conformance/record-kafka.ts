@@ -1,4 +1,4 @@
-/** Records kafka.json from Apache Kafka: `node build/test/handlers/groups/conformance/record-kafka.js`. */
+/** Records kafka.json from Apache Kafka: `node test/handlers/groups/conformance/record-kafka.ts`. */
 import { writeFileSync } from 'node:fs'
 import t from 'tap'
 import { nodeWorld } from '../../../../src/io/node-world.ts'
@@ -22,6 +22,6 @@ t.test('record the responses of Apache Kafka', { timeout: patienceMs }, async (t
   t.teardown(() => connection.destroy())
   const client = new NodeClient(new Client(connection))
   const transcripts = await runScenarios(client)
-  const file = new URL('../../../../../test/handlers/groups/conformance/kafka.json', import.meta.url)
+  const file = new URL('./kafka.json', import.meta.url)
   writeFileSync(file, `${JSON.stringify(transcripts, null, 2)}\n`)
 })

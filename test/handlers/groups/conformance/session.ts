@@ -39,13 +39,16 @@ const listed = (assignment: Listed) =>
 
 /** The group and the topic have the same name. The topic has four partitions. */
 export class Session {
+  readonly client: NodeClient
+  readonly groupId: string
+  readonly topicId: string
   readonly transcript: string[] = []
 
-  constructor(
-    readonly client: NodeClient,
-    readonly groupId: string,
-    readonly topicId: string,
-  ) {}
+  constructor(client: NodeClient, groupId: string, topicId: string) {
+    this.client = client
+    this.groupId = groupId
+    this.topicId = topicId
+  }
 
   owning(...partitions: number[]): HeartbeatFields {
     return { topicPartitions: [{ topicId: this.topicId, partitions }] }

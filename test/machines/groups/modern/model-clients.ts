@@ -19,17 +19,20 @@ export interface Conditions {
 }
 
 export abstract class ModelClient {
+  readonly stage: Stage
+  topics: readonly string[]
+  readonly instanceId: string | null
   memberId = ''
   /** The partitions that it consumes, as 'TOPIC_ID INDEX'. */
   owned = new Set<string>()
   /** Its epoch or generation. */
   epoch = 0
 
-  constructor(
-    readonly stage: Stage,
-    public topics: readonly string[],
-    readonly instanceId: string | null,
-  ) {}
+  constructor(stage: Stage, topics: readonly string[], instanceId: string | null) {
+    this.stage = stage
+    this.topics = topics
+    this.instanceId = instanceId
+  }
 
   /** The owned partitions that no other member may have. */
   exclusive(): Set<string> {

@@ -19,16 +19,18 @@ t.setTimeout(Math.max(120_000, 1000 * seeds))
 const subscriptions = [['a'], ['a', 'b'], ['a', 'b'], ['b', 'c'], ['a', 'b', 'c']]
 
 class History {
+  readonly random: SeededRandom
+  readonly classicShare: number
   readonly stage = new Stage({ a: 4, b: 3 })
   readonly clients = new Set<ModelClient>()
   /** The types that the group has had, in order. */
   readonly types: string[] = []
   #computed: InstallTargetCommand | null = null
 
-  constructor(
-    readonly random: SeededRandom,
-    readonly classicShare: number,
-  ) {}
+  constructor(random: SeededRandom, classicShare: number) {
+    this.random = random
+    this.classicShare = classicShare
+  }
 
   step(): void {
     const { random, stage } = this

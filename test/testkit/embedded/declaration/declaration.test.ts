@@ -12,7 +12,7 @@ import { until } from '../../../support/until.ts'
 import { whole } from '../../../support/whole.ts'
 import { clientFor, clusterFor, valuesOf } from '../fixture.ts'
 
-const page = readFileSync(new URL('../../../../../docs/testing.md', import.meta.url), 'utf8')
+const page = readFileSync(new URL('../../../../docs/testing.md', import.meta.url), 'utf8')
 const example = /```yaml\n# kafka.yaml\n(.*?)```/s.exec(page)?.[1] ?? ''
 
 /** Returns a function that writes kafka.yaml and returns its path. */

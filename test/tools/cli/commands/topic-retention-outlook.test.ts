@@ -3,7 +3,7 @@
 import t from 'tap'
 import { Client } from '../../../../client/client.ts'
 import { startCluster } from '../../../../src/testkit/embedded/embedded.ts'
-import { send } from '../../../services/http/send.ts'
+import { send } from '../../../http/send.ts'
 import { until } from '../../../support/until.ts'
 import { whole } from '../../../support/whole.ts'
 import { commandsFor } from '../executable.ts'

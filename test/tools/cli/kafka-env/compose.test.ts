@@ -16,7 +16,7 @@ import { apache, bitnami, type ComposeFile, confluent } from './compose-files.ts
 import { containerOptions, type Mounts } from './container.ts'
 
 const keytool = (name: string) =>
-  readFileSync(new URL(`../../../../../test/security/tls/keytool/${name}`, import.meta.url))
+  readFileSync(new URL(`../../../security/tls/keytool/${name}`, import.meta.url))
 const identity = new CertificateAuthority().issue()
 const mounts: Mounts = {
   '/etc/kafka/secrets/kafka01.keystore.jks': keytool('keystore.jks'),

@@ -16,15 +16,16 @@ const throttle = 50_000
 const allBrokers = { type: 'broker', name: '' } as const
 
 class Scene {
+  readonly cluster: SimulatedCluster
+  readonly client: Client
   readonly warnings: string[] = []
   readonly progress: RebalanceProgress[] = []
   readonly admin: Admin
   interrupter = new AbortController()
 
-  constructor(
-    readonly cluster: SimulatedCluster,
-    readonly client: Client,
-  ) {
+  constructor(cluster: SimulatedCluster, client: Client) {
+    this.cluster = cluster
+    this.client = client
     this.admin = client.admin()
   }
 

@@ -20,7 +20,7 @@ function imported(batches: readonly Buffer[]): string[] {
   })
 }
 
-const file = new URL('../../../../../test/tools/migrate/records/legacy-messages.tsv', import.meta.url)
+const file = new URL('./legacy-messages.tsv', import.meta.url)
 const timestampsByType: Record<string, number[]> = {
   NoTimestampType: [-1, -1, -1],
   CreateTime: [2000, 1000, 3000],

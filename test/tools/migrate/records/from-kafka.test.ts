@@ -12,7 +12,7 @@ import { compare, copierFor, copy, expectSame, partitionsOf, Side, topic } from 
 
 t.setTimeout(3 * patienceMs)
 
-const digestSource = fileURLToPath(new URL('../../../../../test/wire/java/Digest.java', import.meta.url))
+const digestSource = fileURLToPath(new URL('../../../wire/java/Digest.java', import.meta.url))
 
 t.test('the records of Apache Kafka', { skip: kafkaJars.skip || missing('kcat') }, async (t) => {
   const settings = { 'log.cleaner.backoff.ms': 100, 'transaction.state.log.num.partitions': 1 }
