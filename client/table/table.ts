@@ -1,5 +1,5 @@
 /**
- * Tables keep the state of each key of a topic in memory. docs/tables.md is their guide, and docs/internals/client-and-tools.md#tables
+ * Tables keep the state of each key of a topic in memory. docs/state.md is their guide, and docs/internals/client-and-tools.md#tables
  * explains the design.
  */
 import { messageOf } from '../../src/base/errors.ts'

@@ -9,7 +9,7 @@ import { environment } from '../support/processes.ts'
 const root = fileURLToPath(new URL('../../', import.meta.url))
 
 /** The section of `markdown` under a heading, with its subsections. A `#` in a code block starts no section. */
-function sectionOf(markdown: string, heading: string): string {
+export function sectionOf(markdown: string, heading: string): string {
   const headings = [...markdown.matchAll(/^```.*?^```$|^(#+) ([^\n]*)$/gms)].flatMap(
     ({ 1: marks, 2: title, index }) => (marks === undefined ? [] : [{ level: marks.length, title, index }]),
   )

@@ -5,11 +5,7 @@ import { startCluster } from '../../src/testkit/embedded/embedded.ts'
 import { executable } from '../tools/cli/executable.ts'
 import { quote, runPage } from './page-shell.ts'
 
-// snapshot-group.test.ts runs the section with a program.
-const page = readFileSync(new URL('../../docs/retention.md', import.meta.url), 'utf8').replace(
-  /^### State in a consumer group.*?(?=^### )/ms,
-  '',
-)
+const page = readFileSync(new URL('../../docs/retention.md', import.meta.url), 'utf8')
 
 /** What the page only states: `--set` previews a config, and the latest record of a key expires. */
 const statements = `

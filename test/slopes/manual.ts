@@ -69,10 +69,10 @@ const kitExample = blocksOf('testing.md', 'js')
 export const manual: Record<string, Operation> = {
   'client.md': examples(clientGuide, ['invoices']),
   'registry.md': examples(blocksOf('registry.md', 'js'), []),
-  'tables.md': {
+  'state.md': {
     // A table stays open until its client closes, or until it is closed itself.
     ...examples(
-      [...blocksOf('tables.md', 'ts'), ...blocksOf('tables.md', 'js')].map((code) =>
+      [...blocksOf('state.md', 'ts', 'Tables'), ...blocksOf('state.md', 'js', 'Tables')].map((code) =>
         code.replace(/^const (?=\w+ = await client)/m, 'await using '),
       ),
       ['stock', 'prices', 'balances'],

@@ -44,6 +44,7 @@ const setups: Readonly<Record<string, string>> = {
   'docs/security.md': '',
   'docs/security/quotas.md': broker,
   'docs/serdes.md': broker,
+  'docs/state.md': broker,
   'docs/tables.md': broker,
   'docs/tiered-storage.md': `${broker} --set remote.log.storage.system.enable=true --set lograft.remote.url=file://$PWD/remote --set remote.log.manager.task.interval.ms=200 --set log.retention.check.interval.ms=200`,
   'docs/tutorial.md': '',

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import t from 'tap'
 import { Client } from '../../client/client.ts'
 import { startCluster } from '../../src/testkit/embedded/embedded.ts'
-import { blocksOf } from '../client/pages.ts'
+import { blocksOf, sectionOf } from '../client/pages.ts'
 import { openStock } from '../client/table/fixture.ts'
 import { root } from '../runner/tiers.ts'
 import { whole } from '../support/whole.ts'
@@ -15,11 +15,11 @@ import { lograftFor, quote, runPage } from './page-shell.ts'
 t.setTimeout(300_000)
 
 t.test(
-  'the examples of docs/tables.md compile in strict TypeScript, and they and its commands print what the page shows',
+  'the tables of docs/state.md compile in strict TypeScript, and they and its commands print what the page shows',
   async (t) => {
     await using cluster = await startCluster({ http: true })
-    const page = readFileSync(join(root, 'docs/tables.md'), 'utf8')
-    const examples = [...blocksOf('tables.md', 'ts'), ...blocksOf('tables.md', 'js')].sort(
+    const page = sectionOf(readFileSync(join(root, 'docs/state.md'), 'utf8'), 'Tables')
+    const examples = [...blocksOf('state.md', 'ts', 'Tables'), ...blocksOf('state.md', 'js', 'Tables')].sort(
       (a, b) => page.indexOf(a) - page.indexOf(b),
     )
     const files = await compilePrograms(t, cluster, examples)

@@ -4,14 +4,15 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { startCluster } from '../../src/testkit/embedded/embedded.ts'
+import { sectionOf } from '../client/pages.ts'
 import { root } from '../runner/tiers.ts'
 import { built } from '../support/build.ts'
 import { lograftFor, quote, runPage } from './page-shell.ts'
 
-t.test('the group of docs/retention.md continues from its snapshots', async (t) => {
+t.test('the group of docs/state.md continues from its snapshots', async (t) => {
   await using cluster = await startCluster()
-  const page = readFileSync(join(root, 'docs/retention.md'), 'utf8')
-  const [section = ''] = /^### State in a consumer group.*?(?=^### )/ms.exec(page) ?? []
+  const page = readFileSync(join(root, 'docs/state.md'), 'utf8')
+  const section = sectionOf(page, 'Groups')
   const [, program = ''] = /^```js\n(.*?)^```/ms.exec(section) ?? []
   // Inside the package, the program can import it by its name.
   const directory = mkdtempSync(built('programs-'))
