@@ -92,7 +92,7 @@ t.test('retention by time deletes an expired record from every replica, and no o
 )
 
 t.test('a snapshot replaces the records that it covers, also for the next leader', (t) =>
-  onThreeBrokers({ 'cleanup.policy': 'snapshot' }, ({ cluster, leader }) =>
+  onThreeBrokers({ 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' }, ({ cluster, leader }) =>
     cluster.withClient(async (client) => {
       await cluster.produce(topic, ['second', 'third'])
       await client.snapshots.save({ ...carts, offset: 2, content: 'two records' })

@@ -235,7 +235,7 @@ export const topicTable = {
   'lograft.snapshot.undo.ms': topicOnly(
     'lograft.snapshot.undo.ms',
     long(
-      0,
+      86_400_000,
       'With cleanup.policy=snapshot: the minimum time, in ms, for which the records that a snapshot covers and the snapshots that it replaces ' +
         'are kept. Meanwhile `lograft snapshot discard` can undo it.',
       { min: 0 },

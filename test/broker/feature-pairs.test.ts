@@ -25,7 +25,12 @@ const topics: Record<string, Record<string, string>> = {
   compacted: { 'cleanup.policy': 'compact', ...compacted },
   trimmed: { 'retention.bytes': '3000' },
   'compacted-trimmed': { 'cleanup.policy': 'compact,delete', 'retention.bytes': '3000', ...compacted },
-  snapshotted: { 'cleanup.policy': 'snapshot', 'retention.bytes': '1', 'retention.ms': '1' },
+  snapshotted: {
+    'cleanup.policy': 'snapshot',
+    'lograft.snapshot.undo.ms': '0',
+    'retention.bytes': '1',
+    'retention.ms': '1',
+  },
 }
 const names = Object.keys(topics)
 const partitions = [...names, '__snapshots.snapshotted'].map((topic) => ({ topic, partition: 0 }))

@@ -39,7 +39,11 @@ export async function createShop(client: Client, url: string, size: ShopSize): P
     { name: 'orders', partitions: orderPartitions, configs: { 'segment.bytes': '1048576' } },
     { name: 'payments', partitions: 2 },
     { name: 'emails', partitions: 1 },
-    { name: 'stock', partitions: 1, configs: { 'cleanup.policy': 'snapshot', 'segment.bytes': '2048' } },
+    {
+      name: 'stock',
+      partitions: 1,
+      configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0', 'segment.bytes': '2048' },
+    },
   ]
   const tenants = Array.from({ length: size.topics - named.length }, (_, n) => ({
     name: `tenant-${String(n).padStart(4, '0')}.events`,

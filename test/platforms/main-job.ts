@@ -136,7 +136,11 @@ await step('retention by time, and compaction', async () => {
 })
 
 await step('retention by snapshot, while another program holds a file', async () => {
-  const partition = await fill('ledger', { 'cleanup.policy': 'snapshot' }, valuesOf('ledger', 8))
+  const partition = await fill(
+    'ledger',
+    { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' },
+    valuesOf('ledger', 8),
+  )
   const oldest = `${partition}/${readdirSync(partition)
     .sort()
     .find((name) => name.endsWith('.producers'))}`

@@ -330,22 +330,25 @@ t.test(
 )
 
 t.test('a consumer restores a snapshot, and continues with remote records', (t) =>
-  TieredCluster.run({ ...single, configs: { 'cleanup.policy': 'snapshot' } }, async (tier, cluster) => {
-    await fillRemote(tier)
-    const seen = await cluster.withClient(async ({ snapshots }) => {
-      await snapshots.save({ topic: 'orders', partition: 0, offset: 4, content: Buffer.from('state') })
-      const read: string[] = []
-      const restore = ({ offset }: { offset: number }) => void read.push(`snapshot at ${offset}`)
-      for await (const { offset, value } of await snapshots.consumer({
-        topics: ['orders'],
-        stopAtEnd: true,
-        restore,
-      }))
-        read.push(`${offset} ${value}`)
-      return read
-    })
-    t.strictSame(seen, ['snapshot at 4', ...tier.sent.slice(4)])
-  }),
+  TieredCluster.run(
+    { ...single, configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' } },
+    async (tier, cluster) => {
+      await fillRemote(tier)
+      const seen = await cluster.withClient(async ({ snapshots }) => {
+        await snapshots.save({ topic: 'orders', partition: 0, offset: 4, content: Buffer.from('state') })
+        const read: string[] = []
+        const restore = ({ offset }: { offset: number }) => void read.push(`snapshot at ${offset}`)
+        for await (const { offset, value } of await snapshots.consumer({
+          topics: ['orders'],
+          stopAtEnd: true,
+          restore,
+        }))
+          read.push(`${offset} ${value}`)
+        return read
+      })
+      t.strictSame(seen, ['snapshot at 4', ...tier.sent.slice(4)])
+    },
+  ),
 )
 
 t.test('local jobs pass a due job that waits for the object store', (t) =>

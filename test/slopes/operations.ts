@@ -209,7 +209,7 @@ export const operations = {
   },
   snapshots: {
     steps: 10,
-    topicConfigs: { 'cleanup.policy': 'snapshot' },
+    topicConfigs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' },
     prepare:
       ({ client, producer, topic }) =>
       async (value) => {
@@ -227,7 +227,7 @@ export const operations = {
   },
   tables: {
     steps: 10,
-    topicConfigs: { 'cleanup.policy': 'snapshot' },
+    topicConfigs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' },
     async prepare({ client, topic }) {
       const open = () =>
         client.table(topic, {

@@ -124,6 +124,7 @@ t.test('snapshots follow the commits of a pinned group within seconds, and free 
     await cluster.start()
     const directory = await cluster.createTopic('orders', 1, {
       'cleanup.policy': 'snapshot',
+      'lograft.snapshot.undo.ms': '0',
       'lograft.snapshot.pin.groups': 'audit',
     })
     const save = (offset: number) =>

@@ -9,7 +9,7 @@ const options = { brokers: 3, settings: { 'log.retention.check.interval.ms': 20_
 /** Leaves all brokers stopped, with two records on broker 1 and a snapshot of eleven on broker 2. */
 async function restoreOlderRecords(cluster: SimulatedCluster): Promise<void> {
   await cluster.start()
-  await cluster.createTopic('carts', 1, { 'cleanup.policy': 'snapshot' })
+  await cluster.createTopic('carts', 1, { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' })
   await cluster.reassign('carts', [1])
   await cluster.reassign('__snapshots.carts', [2])
   await cluster.produce('carts', values('old', 2))

@@ -36,7 +36,7 @@ t.test('a power failure while a snapshot is saved loses no record that the newes
   const wholeRun = async (crashAt: number): Promise<{ operations: number; found: number }> => {
     const settings = { 'log.retention.check.interval.ms': checkIntervalMs }
     const node = await Node.start(t, { seed: crashAt + 1, settings })
-    await node.createTopic('carts', 1, { 'cleanup.policy': 'snapshot' })
+    await node.createTopic('carts', 1, { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' })
     for (let n = 0; n < 6; n++) await node.produce('carts', [`${n}`])
     t.type(await save(node, 3, 'three'), 'number')
     t.strictSame(await node.offsets('carts'), [3, 6])

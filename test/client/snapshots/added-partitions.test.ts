@@ -31,7 +31,9 @@ function test(
   { partitions = 1, ...options }: Omit<SimulateOptions, 'seeds'> & { partitions?: number },
   scenario: (stage: Stage & ReturnType<typeof fixture>) => Promise<void>,
 ): void {
-  const topics = [{ name: topic, partitions, configs: { 'cleanup.policy': 'snapshot' } }]
+  const topics = [
+    { name: topic, partitions, configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' } },
+  ]
   t.test(title, () =>
     simulated({ summary: false, topics, settings, ...options }, (stage) =>
       scenario({ ...stage, ...fixture(stage) }),
@@ -64,7 +66,11 @@ for (const [stopped, running] of [
 test('nothing is deleted while the names of a lower partition are unknown', { nodes: 2 }, async (stage) => {
   const { admin, client, connect, cluster, sleep } = stage
   await admin.createTopics([
-    { name: 'apart', replicationFactor: 1, configs: { 'cleanup.policy': 'snapshot' } },
+    {
+      name: 'apart',
+      replicationFactor: 1,
+      configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' },
+    },
   ])
   await admin.createPartitions('apart', 4)
   const leaders = await Promise.all([0, 1, 2, 3].map((index) => cluster.leader('__snapshots.apart', index)))
@@ -116,7 +122,9 @@ test('kept history extends to an added partition, and a retired name does not', 
 t.test('an added partition is held before the upgrade is finalized', async (t) => {
   const cluster = await RealTimeCluster.start(t, 1, { controllers: 1, settings: { featureLevelMax: 9 } })
   const { admin, fill, save, logStart } = fixture({ client: cluster.client() })
-  await admin.createTopics([{ name: topic, configs: { 'cleanup.policy': 'snapshot' } }])
+  await admin.createTopics([
+    { name: topic, configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' } },
+  ])
   await fill(0)
   await save('billing', 0)
   await admin.createPartitions(topic, 2)

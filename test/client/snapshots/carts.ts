@@ -6,7 +6,8 @@ import { type ClusterOptions, startCluster } from '../../../src/testkit/embedded
 import { createClient } from '../create-client.ts'
 
 export const carts = { topic: 'carts', partition: 0 }
-export const snapshot = { 'cleanup.policy': 'snapshot' }
+/** The configs of a topic whose snapshots delete records at once. */
+export const snapshot = { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' }
 
 /** A client of a broker with topic 'carts', in which each partition has `records` records. */
 export async function withCarts(

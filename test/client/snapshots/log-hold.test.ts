@@ -8,7 +8,7 @@ import { simulated } from '../simulated.ts'
 import { valuesOf } from './carts.ts'
 
 const topic = 'jobs'
-const topics = [{ name: topic, configs: { 'cleanup.policy': 'snapshot' } }]
+const topics = [{ name: topic, configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' } }]
 const reading = { topics: [topic], restore() {} }
 
 t.test('a user without Write reads, unless other names would delete its records', async (t) => {

@@ -17,7 +17,9 @@ async function start(t: Test, options: ClusterOptions = {}) {
   const client = new Client(cluster.clientConfig('lograft'))
   t.teardown(() => client.close().then(() => cluster.stop()))
   const admin = client.admin()
-  await admin.createTopics([{ name: topic, configs: { 'cleanup.policy': 'snapshot' } }])
+  await admin.createTopics([
+    { name: topic, configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' } },
+  ])
   await client.producer().sendAll(Array.from({ length: 100 }, () => ({ topic, key: 'zoë', value: '1' })))
   return {
     ...{ cluster, client, admin },

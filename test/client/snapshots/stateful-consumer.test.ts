@@ -25,7 +25,16 @@ const count = ({ state }: { state: Tally }): void => void state.count++
 
 const withJobs = (partitions: number, scenario: (stage: Stage) => Promise<void>) =>
   simulated(
-    { summary: false, topics: [{ name: 'jobs', partitions, configs: { 'cleanup.policy': 'snapshot' } }] },
+    {
+      summary: false,
+      topics: [
+        {
+          name: 'jobs',
+          partitions,
+          configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' },
+        },
+      ],
+    },
     scenario,
   )
 
@@ -212,7 +221,13 @@ t.test('deleted records and a new topic of the same name are errors, never a res
     await t.rejects(running, { name: 'NoOffset', message: /below offset 3 were deleted/ })
     const stale = await join(client)
     await admin.deleteTopics(['jobs'])
-    await admin.createTopics([{ name: 'jobs', partitions: 1, configs: { 'cleanup.policy': 'snapshot' } }])
+    await admin.createTopics([
+      {
+        name: 'jobs',
+        partitions: 1,
+        configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' },
+      },
+    ])
     await t.rejects(stale.run(count), { name: 'NoOffset', message: /created again/ })
   }),
 )

@@ -272,7 +272,13 @@ t.test('the records after a snapshot have types', async (t) => {
   const topic = `typed-${randomUUID()}`
   await client
     .admin()
-    .createTopics([{ name: topic, partitions: 1, configs: { 'cleanup.policy': 'snapshot' } }])
+    .createTopics([
+      {
+        name: topic,
+        partitions: 1,
+        configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' },
+      },
+    ])
   const typed = numbers(topic)
   await typed.producer().sendAll([1, 2, 3].map((value) => ({ topic, value })))
   await typed.snapshots.save({ topic, partition: 0, offset: 2, content: '3' })

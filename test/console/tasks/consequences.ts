@@ -9,7 +9,13 @@ export function consequenceTasks(t: Test, context: BrokerContext): void {
 
   /** Ten records, of which a snapshot covers four. */
   async function createSnapshotted(topic: string): Promise<void> {
-    await admin.createTopics([{ name: topic, partitions: 1, configs: { 'cleanup.policy': 'snapshot' } }])
+    await admin.createTopics([
+      {
+        name: topic,
+        partitions: 1,
+        configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' },
+      },
+    ])
     await client.producer().sendAll(Array.from({ length: 10 }, () => ({ topic, key: 'k', value: 'x' })))
     await client.snapshots.save({ topic, partition: 0, offset: 4, name: 'totals', content: '{}' })
   }

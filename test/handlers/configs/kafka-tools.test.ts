@@ -183,7 +183,7 @@ t.test("the brokers' defaults for snapshots are described, and stay", async (t) 
     t.equal(await tools.change(brokers, { [undo]: null }), 'NONE')
     t.equal((await tools.all(topic))[undo], '5000')
     await own.change(brokers, { [undo]: null })
-    t.equal((await tools.all(topic))[undo], '0')
+    t.equal((await tools.all(topic))[undo], '86400000')
   }
 })
 

@@ -78,7 +78,11 @@ t.test('limits of size and time', async (t) => {
 })
 
 t.test('snapshots and pinned groups', async (t) => {
-  await filled('events', { 'cleanup.policy': 'snapshot', 'lograft.snapshot.keep': '3' })
+  await filled('events', {
+    'cleanup.policy': 'snapshot',
+    'lograft.snapshot.undo.ms': '0',
+    'lograft.snapshot.keep': '3',
+  })
   for (const offset of [1, 3, 5])
     await client.snapshots.save({ topic: 'events', partition: 1, offset, content: Buffer.from('state') })
   await client.admin().resetOffsets('slow', { topics: ['events'], to: 2 })

@@ -13,7 +13,7 @@ const cluster = await clusterFor(t, {
     { name: 'one-segment', configs: { 'retention.ms': -1, 'segment.ms': '99d' } },
     { name: 'compacted', configs: { 'cleanup.policy': 'compact' } },
     { name: 'ledger', configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '30d' } },
-    { name: 'covered', configs: { 'cleanup.policy': 'snapshot' } },
+    { name: 'covered', configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' } },
     { name: 'idle-limit', configs: { 'retention.ms': '20d' } },
     { name: 'unlimited', configs: { 'cleanup.policy': 'snapshot' } },
     { name: 'capped', configs: { 'cleanup.policy': 'snapshot,delete', 'retention.ms': '90d' } },

@@ -310,7 +310,10 @@ export class Scenario implements Surroundings {
     for (const name of topics) {
       const candidates = archives.filter(({ topic }) => topic === name)
       if (candidates.length === 0) {
-        const configs = { ...tiered, 'cleanup.policy': name === 'state' ? 'snapshot' : 'delete' }
+        const configs = {
+          ...tiered,
+          ...(name === 'state' && { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' }),
+        }
         await admin.createTopics([{ name, partitions: 1, replicationFactor, configs }])
         continue
       }

@@ -189,7 +189,14 @@ t.test('a deleted topic loses its objects despite an outage and a restart, and i
 
 t.test('a snapshot removes the objects below it', (t) =>
   TieredCluster.run(
-    { brokers: 1, configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.keep': '1' } },
+    {
+      brokers: 1,
+      configs: {
+        'cleanup.policy': 'snapshot',
+        'lograft.snapshot.undo.ms': '0',
+        'lograft.snapshot.keep': '1',
+      },
+    },
     async (tier, cluster) => {
       await tier.produce(8 * perSegment + 1)
       await tier.settle()
@@ -206,17 +213,20 @@ t.test('a snapshot removes the objects below it', (t) =>
 )
 
 t.test('a part of a snapshot is removed if its put takes effect after the first sweep', (t) =>
-  TieredCluster.run({ brokers: 1, configs: { 'cleanup.policy': 'snapshot' } }, async (tier, cluster) => {
-    await tier.produce(perSegment + 1)
-    await cluster.withClient(({ snapshots }) =>
-      snapshots.save({ topic: 'orders', partition: 0, offset: 1, content: Buffer.from('state') }),
-    )
-    await tier.settle()
-    const parts = () => [...tier.store.objects.keys()].filter((key) => key.includes('/snapshots/'))
-    const named = parts()
-    tier.store.objects.set(`${named[0]}`.replace(/\w+\.0$/, '0123456789abcdef.0'), Buffer.from('late'))
-    t.equal(parts().length, named.length + 1)
-    await cluster.pass(60_000)
-    t.strictSame(parts(), named)
-  }),
+  TieredCluster.run(
+    { brokers: 1, configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' } },
+    async (tier, cluster) => {
+      await tier.produce(perSegment + 1)
+      await cluster.withClient(({ snapshots }) =>
+        snapshots.save({ topic: 'orders', partition: 0, offset: 1, content: Buffer.from('state') }),
+      )
+      await tier.settle()
+      const parts = () => [...tier.store.objects.keys()].filter((key) => key.includes('/snapshots/'))
+      const named = parts()
+      tier.store.objects.set(`${named[0]}`.replace(/\w+\.0$/, '0123456789abcdef.0'), Buffer.from('late'))
+      t.equal(parts().length, named.length + 1)
+      await cluster.pass(60_000)
+      t.strictSame(parts(), named)
+    },
+  ),
 )

@@ -47,6 +47,7 @@ export class SnapshotWorkload {
     const client = new ClusterClient(this.#context, 'creator of events')
     const configs = [
       { name: 'cleanup.policy', value: 'snapshot' },
+      { name: 'lograft.snapshot.undo.ms', value: '0' },
       { name: 'lograft.snapshot.keep', value: String(this.#plan.kept) },
       ...Object.entries(tieredConfigs(this.#context.plan, { 'segment.bytes': '1024' })).map(
         ([name, value]) => ({ name, value }),

@@ -80,6 +80,7 @@ async function checkContinues(t: Test, { cluster, client }: Running): Promise<vo
   await checkAddedPartitions(t, client)
 
   await client.snapshots.save({ topic: 'audit', partition: 0, offset: 1, content: 'state' })
+  await cluster.clock.advance('25h')
   await until(
     'a long retention.ms keeps no covered record',
     async () => (await offsetAt(client, 'audit', 'beginning')) === 1,

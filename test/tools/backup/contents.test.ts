@@ -133,7 +133,11 @@ t.test('configs, quotas, schemas and snapshots come along, and replication throt
   const topics = [
     {
       name: 'events',
-      configs: { 'cleanup.policy': 'snapshot', 'leader.replication.throttled.replicas': '*' },
+      configs: {
+        'cleanup.policy': 'snapshot',
+        'lograft.snapshot.undo.ms': '0',
+        'leader.replication.throttled.replicas': '*',
+      },
     },
   ]
   const site = await Site.start(t, { topics, http: true })
@@ -200,7 +204,7 @@ t.test('a table opens on a restored log with transactions', async (t) => {
 
 t.test('names keep their snapshots, and hold the restored log', async (t) => {
   const site = await Site.start(t, {
-    topics: [{ name: 'events', configs: { 'cleanup.policy': 'snapshot' } }],
+    topics: [{ name: 'events', configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' } }],
   })
   const state = { topic: 'events', partition: 0, content: 'state' }
   await send(site, 'events', values('e', 5))
@@ -231,7 +235,10 @@ t.test(
   'with TLS, SASL and ACLs: the documented rights suffice, and credentials are copied only on request',
   async (t) => {
     const site = await Site.start(t, {
-      topics: ['orders', { name: 'events', configs: { 'cleanup.policy': 'snapshot' } }],
+      topics: [
+        'orders',
+        { name: 'events', configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' } },
+      ],
       security: {
         tls: true,
         users: {

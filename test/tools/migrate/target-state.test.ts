@@ -43,7 +43,7 @@ async function twoTopics(t: Test, options: SidesOptions = {}) {
 
 t.test('after a promotion and a restart, the broker refuses every write of a migration', async (t) => {
   const sides = await twoTopics(t, {
-    configs: { 'cleanup.policy': 'snapshot' },
+    configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' },
     target: {
       http: true,
       settings: { 'lograft.http.allow.anonymous': true },
@@ -136,7 +136,9 @@ t.test("only its migration discards a standby's snapshots, and only until the pr
 })
 
 t.test('a standby follows names, replacements and retirements', async (t) => {
-  const sides = await twoTopics(t, { configs: { 'cleanup.policy': 'snapshot' } })
+  const sides = await twoTopics(t, {
+    configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' },
+  })
   const { source, target } = sides
   const [slow, fast] = [
     { ...first, name: 'slow', offset: 1 },
@@ -157,7 +159,9 @@ t.test('a standby follows names, replacements and retirements', async (t) => {
 })
 
 t.test('a standby keeps a name that the source has lost', async (t) => {
-  const sides = await twoTopics(t, { configs: { 'cleanup.policy': 'snapshot' } })
+  const sides = await twoTopics(t, {
+    configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' },
+  })
   const { source, target } = sides
   const save = (name: string, offset: number) =>
     source.client.snapshots.save({ ...first, name, offset, content: 'state', keepHistory: true })
@@ -174,7 +178,9 @@ t.test('a standby keeps a name that the source has lost', async (t) => {
 
 for (const name of ['default', 'named']) {
   t.test(`a single run keeps the records after a snapshot of ${name} that only the target has`, async (t) => {
-    const sides = await twoTopics(t, { configs: { 'cleanup.policy': 'snapshot' } })
+    const sides = await twoTopics(t, {
+      configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' },
+    })
     const { source, target } = sides
     const save = (offset: number) =>
       source.client.snapshots.save({ ...first, name, offset, content: 'state' })

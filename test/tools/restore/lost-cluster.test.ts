@@ -98,7 +98,7 @@ t.test('every tiered topic returns up to its last upload', { skip: s3ServersSkip
       name: 'ledger',
       partitions: 1,
       replicationFactor: 3,
-      configs: { ...configs, 'cleanup.policy': 'snapshot' },
+      configs: { ...configs, 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' },
     },
   ])
   const places = [...events, payments, ledger]

@@ -15,7 +15,7 @@ import { newStore, tiered, untilUploaded, withStore } from '../tiered-site.ts'
 async function start(t: Test, configs: Record<string, string> = {}, nodes = 1) {
   const store = newStore()
   const site = await run(t, withStore(store, { nodes }))
-  const all = { ...tiered, 'cleanup.policy': 'snapshot', ...configs }
+  const all = { ...tiered, 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0', ...configs }
   await site.client
     .admin()
     .createTopics([{ name: 'state', partitions: 2, replicationFactor: 1, configs: all }])
@@ -216,7 +216,7 @@ t.test('a topic that an earlier release has restored without its snapshot gives 
   await t.rejects(stateOf(restored), { name: 'NoOffset' })
 })
 
-const single = { brokers: 1, configs: { 'cleanup.policy': 'snapshot' } }
+const single = { brokers: 1, configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' } }
 const saved = { topic: 'orders', partition: 0, offset: 7, content: Buffer.from('s7') }
 
 t.test('snapshots return from the store when the partition that holds them is lost', (t) =>

@@ -68,7 +68,7 @@ const rows = {
     wayOut: expireAll,
   },
   '`cleanup.policy=snapshot`': {
-    create: withConfigs({ 'cleanup.policy': 'snapshot' }),
+    create: withConfigs({ 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' }),
     async wayOut(scene, t) {
       const cuts = cutsOf(scene)
       const content = 'state'.repeat(Math.ceil(100_000 / cuts.length))

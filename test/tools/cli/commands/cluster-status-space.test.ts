@@ -99,9 +99,10 @@ t.test('queues and topics with snapshots', async (t) => {
   await fill('done', { 'lograft.queue': 'true' })
   await client.admin().resetOffsets('done', { topics: ['done'], to: 'end', type: 'share' })
   await fill('waiting', { 'lograft.queue': 'true' })
-  await fill('ledger', { 'cleanup.policy': 'snapshot' })
+  await fill('ledger', { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' })
   await fill('pinned', {
     'cleanup.policy': 'snapshot',
+    'lograft.snapshot.undo.ms': '0',
     'lograft.snapshot.keep': 2,
     'lograft.snapshot.pin.groups': 'audit',
   })

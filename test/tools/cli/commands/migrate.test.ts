@@ -200,7 +200,7 @@ t.test('a terminal shows the progress', { skip: noTerminal }, async (t) => {
 
 t.test('queues and snapshots continue in the target', async (t) => {
   const { from, to, agree } = await clusters(t, {
-    topics: [{ name: 'ledger', configs: { 'cleanup.policy': 'snapshot' } }],
+    topics: [{ name: 'ledger', configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' } }],
   })
   await send(from, 'ledger', '10', '20', '7')
   await from.snapshots.save({ topic: 'ledger', partition: 0, offset: 2, content: '30' })
@@ -238,7 +238,7 @@ t.test('the target follows a discarded and a corrected snapshot', async (t) => {
 
 t.test('a standby keeps the records of a snapshot that it has not copied yet', async (t) => {
   const { from, to, target, words, agree } = await clusters(t, {
-    topics: [{ name: 'ledger', configs: { 'cleanup.policy': 'snapshot' } }],
+    topics: [{ name: 'ledger', configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' } }],
   })
   const ledger = { topic: 'ledger', partition: 0 }
   const hasCopied = (value: string) =>

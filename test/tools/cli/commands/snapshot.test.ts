@@ -19,7 +19,17 @@ const fails = async (t: Test, code: number, message: RegExp, ...words: string[])
   t.match([outcome.code, outcome.stderr], whole([code, message]), words.join(' '))
 }
 
-await run('topic', 'create', 'carts', '--partitions', '1', '--config', 'cleanup.policy=snapshot')
+await run(
+  'topic',
+  'create',
+  'carts',
+  '--partitions',
+  '1',
+  '--config',
+  'cleanup.policy=snapshot',
+  '--config',
+  'lograft.snapshot.undo.ms=0',
+)
 await runWithInput('a\nb\nc\n', 'produce', 'carts')
 
 t.test('save, list and restore', async (t) => {

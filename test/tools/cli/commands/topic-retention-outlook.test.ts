@@ -58,7 +58,14 @@ t.test(
 
 t.test('the log start, the snapshots and a pinned group are shown', async (t) => {
   await admin.createTopics([
-    { name: 'ledger', configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.pin.groups': 'audit' } },
+    {
+      name: 'ledger',
+      configs: {
+        'cleanup.policy': 'snapshot',
+        'lograft.snapshot.undo.ms': '0',
+        'lograft.snapshot.pin.groups': 'audit',
+      },
+    },
   ])
   await write('ledger', '10', '20', '7')
   await admin.resetOffsets('audit', { topics: ['ledger'], to: 1 })
@@ -176,6 +183,7 @@ t.test('a limit on a topic with snapshots is previewed, or reported as having no
   const timeline = await send(url, 'GET', '/api/topics/events/timeline')
   t.match(timeline.body, whole({ warnings: [/has no effect/] }))
   await write('events', '1', '2', '3')
+  await admin.alterConfigs({ type: 'topic', name: 'events' }, { 'lograft.snapshot.undo.ms': 0 })
   await client.snapshots.save({ topic: 'events', partition: 0, offset: 1, content: '1' })
   const preview = (...sets: string[]) =>
     run(

@@ -5,7 +5,14 @@ import { commandsFor } from '../executable.ts'
 t.test('a preview succeeds without rights on a pinned group, and says what is unknown', async (t) => {
   const cluster = await clusterFor(t, {
     topics: [
-      { name: 'state', configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.pin.groups': 'audit' } },
+      {
+        name: 'state',
+        configs: {
+          'cleanup.policy': 'snapshot',
+          'lograft.snapshot.undo.ms': '0',
+          'lograft.snapshot.pin.groups': 'audit',
+        },
+      },
     ],
     settings: {
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
