@@ -209,7 +209,7 @@ export const eventCatalog = {
     'transaction.incomplete': ['warn', 'A transaction has ended, but its marker cannot be written to a partition. Its producer and `read_committed` consumers wait.', 'Find out why the partition has no leader.'],
     'transaction.interrupted': ['warn', 'A recovery or a restore has left a transaction open that no coordinator would end. It is now committed or aborted in that partition.', 'Check the application: [the transaction may survive only in part](../recovery.md#restored-copies).'],
     'group.offset.ahead': ['warn', 'After a restart of its coordinator, a committed offset without a leader epoch lies beyond the point from which its partition has continued.', 'Unless that is intended, reset the group to the offset in the message.'],
-    'group.evicted': ['warn', 'The idle group `groupId` has [lost its offsets](groups.md#how-long-offsets-stay) to make room for others, although it may have unread records.', 'Delete unused groups, give the brokers a larger heap, or raise `lograft.groups.max`.'],
+    'group.evicted': ['warn', 'The group `groupId` has [lost its idle offsets](groups.md#how-long-offsets-stay) to make room for others.', 'If the group still needed them, reset its offsets before it reads again. Give the brokers a larger heap, or raise `lograft.groups.max`.'],
     'group.join': ['debug', 'A member asks to join a group.'],
     'group.leave': ['debug', 'A member leaves a group.'],
     'memory.limit': ['warn', 'A kind of state has reached its share of the heap, and requests that would add to it are rejected. Repeated once an hour.', 'See [limits](../operations.md#memory-limits).'],

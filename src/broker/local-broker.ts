@@ -399,10 +399,7 @@ export class LocalBroker implements Broker {
     // Consumer groups and share groups.
     const offsetsAhead = new OffsetsAhead({ clock, image, partitions, calls, onEvent })
     this.#offsetsAhead = offsetsAhead
-    const eviction = new GroupEviction({
-      clock, settings, image, commands, calls, onEvent,
-      leading: () => this.coordinators.all(), isAlive: (id) => this.isAlive(id),
-    })
+    const eviction = new GroupEviction({ clock, settings, commands, leading: () => this.coordinators.all() })
     this.groupEviction = eviction
     const groups = new GroupsTopic({ offsetsAhead, eviction, clock, settings, image, commands, space, onEvent })
     const coordinators = new Coordinators({ groups, controller, image, commands, partitions })

@@ -1,22 +1,15 @@
 /** Makes the coordinators that lead here evict idle groups: periodically, and whenever their state has grown. */
 import { Refused } from '../../base/errors.ts'
-import type { BrokerEvent } from '../../base/event.ts'
 import type { Settings } from '../../config/settings.ts'
 import { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
-import type { EvictCommand } from '../../machines/groups/commands.ts'
-import { reportCalls } from '../../protocol/peer/report-calls.ts'
-import type { PeerCalls } from '../cluster/peer-calls.ts'
 import type { ClusterMetadata } from './deleted-topics.ts'
 import type { GroupExecutor } from './group-executor.ts'
 
-export interface GroupEvictionOptions extends ClusterMetadata {
+export interface GroupEvictionOptions extends Pick<ClusterMetadata, 'commands'> {
   readonly clock: Clock
   readonly settings: Settings
   readonly leading: () => GroupExecutor[]
-  readonly calls: Pick<PeerCalls, 'call'>
-  readonly isAlive: (nodeId: number) => boolean
-  readonly onEvent: (event: BrokerEvent) => void
 }
 
 /** A check walks the coordinator's state, so it follows growth by this fraction of the limits. */
@@ -69,14 +62,11 @@ export class GroupEviction {
   /** Evicts what the coordinator has to. If it or the controller is unavailable, that is left to the next check. */
   async check(coordinator: GroupExecutor): Promise<void> {
     try {
-      const topics = await coordinator.execute({ type: 'findIdleTopics' })
-      if (topics === null) return
+      if (!(await coordinator.execute({ type: 'needsEviction' }))) return
       // Catch up, so that the image has every pin.
       await this.#options.commands.catchUp()
-      const ranges = await this.#rangesOf(topics)
       while (!this.#scope.isCancelled) {
-        const { withUnread, isOver } = await coordinator.execute({ type: 'evict', ranges })
-        for (const groupId of withUnread) this.#report(groupId)
+        const { isOver } = await coordinator.execute({ type: 'evict' })
         if (isOver) return
       }
     } catch (error) {
@@ -86,35 +76,5 @@ export class GroupEviction {
 
   close(): void {
     this.#scope.cancel()
-  }
-
-  async #rangesOf(names: readonly string[]): Promise<EvictCommand['ranges']> {
-    const { image, calls, isAlive } = this.#options
-    const topicIds = names.flatMap((name) => image.topics.byName(name)?.id ?? [])
-    const reports = [...image.brokers.keys()].filter(isAlive).map(async (nodeId) => {
-      try {
-        return (await calls.call(nodeId, reportCalls.topics, { topicIds })).topics
-      } catch (error) {
-        if (!(error instanceof Refused)) throw error
-        return []
-      }
-    })
-    const ranges = new Map<string, Map<number, { epoch: number; logStart: number; highWatermark: number }>>()
-    for (const { topicId, partitions } of (await Promise.all(reports)).flat()) {
-      const name = image.topics.byId(topicId)?.name
-      if (name === undefined) continue
-      const known = ranges.getOrInsertComputed(name, () => new Map())
-      // A deposed leader may still report the partition.
-      for (const one of partitions)
-        if (one.epoch > (known.get(one.index)?.epoch ?? -1)) known.set(one.index, one)
-    }
-    return ranges
-  }
-
-  #report(groupId: string): void {
-    const message =
-      `the idle group ${JSON.stringify(groupId)} has lost its offsets to make room for other groups, although it may ` +
-      'have unread records. Delete unused groups, give the brokers a larger heap, or raise lograft.groups.max'
-    this.#options.onEvent({ level: 'warn', event: 'group.evicted', message, groupId })
   }
 }

@@ -223,15 +223,6 @@ export interface GroupListing {
   readonly groupType?: ModernGroupType
 }
 
-export interface EvictCommand {
-  readonly type: 'evict'
-  /** The retained records by topic name and partition, as far as their leaders have reported. */
-  readonly ranges: ReadonlyMap<
-    string,
-    ReadonlyMap<number, { readonly logStart: number; readonly highWatermark: number }>
-  >
-}
-
 export type GroupCommand =
   | ModernCommand
   | ShareCommand
@@ -250,8 +241,8 @@ export type GroupCommand =
   | { readonly type: 'deleteGroup'; readonly groupId: string }
   /** Removes the offsets of deleted topics, which would be wrong for new topics of the same name. */
   | { readonly type: 'forgetTopics'; readonly topics: readonly TopicIdentity[] }
-  | { readonly type: 'findIdleTopics' }
-  | EvictCommand
+  | { readonly type: 'needsEviction' }
+  | { readonly type: 'evict' }
   /** Sent by the executor when `Machine.deadline` has passed. */
   | { readonly type: 'tick' }
   /** Takes the next step of the sweep for expired offsets now, whether it is due or not. */
@@ -274,10 +265,9 @@ export type GroupReplies = ModernReplies &
     listGroups: readonly GroupListing[]
     deleteGroup: null
     forgetTopics: null
-    /** null if no group is to be evicted. */
-    findIdleTopics: readonly string[] | null
-    /** `withUnread` names the evicted groups that may have had unread records. Until `isOver`, the command is repeated. */
-    evict: { readonly withUnread: readonly string[]; readonly isOver: boolean }
+    needsEviction: boolean
+    /** Until `isOver`, the command is repeated. */
+    evict: { readonly isOver: boolean }
     tick: null
     expire: null
   }

@@ -21,6 +21,7 @@ export function groupEventsOf(
   for (const change of changes) {
     if (!('groupId' in change)) continue
     const { groupId } = change
+    if (command.type === 'evict') events.push(evicted(groupId, change))
     if (change.type === 'groupDeleted') events.push(deleted(groupId, reason))
     else if (change.type === 'offsetsDeleted') {
       const topics = change.topics.map(({ name }) => name)
@@ -49,4 +50,15 @@ function deleted(groupId: string, reason: Reason): BrokerEvent {
 function offsetsDeleted(groupId: string, topics: readonly string[], reason: Reason): BrokerEvent {
   const message = `offsets of ${nameOf(groupId)} were ${verbs[reason]}`
   return { level: 'info', event: 'group.offsets.deleted', message, groupId, topics, reason }
+}
+
+function evicted(groupId: string, change: GroupChange): BrokerEvent {
+  const what =
+    change.type === 'offsetsDeleted'
+      ? `has lost its offsets in ${change.topics.map(({ name }) => name).join(', ')}, which it no longer reads,`
+      : 'was idle, and has been deleted with its offsets'
+  const message =
+    `${nameOf(groupId)} ${what} to make room for other groups. If it still needed them, ` +
+    'reset its offsets before it reads again, and give the brokers a larger heap or raise lograft.groups.max'
+  return { level: 'warn', event: 'group.evicted', message, groupId }
 }

@@ -20,7 +20,7 @@ import { decideDelivery } from './delivery.ts'
 import { deleteGroup, describeGroup, listGroups } from './describe.ts'
 import { Draft, type GroupDecision, type GroupReply } from './draft.ts'
 import { groupEventsOf } from './events.ts'
-import { evict, findIdleTopics } from './eviction.ts'
+import { evict, needsEviction } from './eviction.ts'
 import { sweep } from './expiry.ts'
 import { groupsFootprint } from './footprint.ts'
 import { emptyGroup, type Group, stableGroup } from './group.ts'
@@ -137,10 +137,10 @@ function decide(context: Context, command: GroupCommand): GroupDecision {
       return deleteGroup(existingGroup(state, command.groupId), token)
     case 'forgetTopics':
       return forgetTopics(context, command.topics)
-    case 'findIdleTopics':
-      return replyOnly(token, findIdleTopics(context))
+    case 'needsEviction':
+      return replyOnly(token, needsEviction(context))
     case 'evict':
-      return evict(context, command)
+      return evict(context)
     case 'tick':
       return tick(context)
     case 'expire':

@@ -1,9 +1,12 @@
 // @slow
 /** Offsets outlast a pause, and make room for new groups before the alert on memory fires. */
 import t, { type Test } from 'tap'
+import { GroupEviction } from '../../../src/broker/groups/group-eviction.ts'
+import type { GroupExecutor } from '../../../src/broker/groups/group-executor.ts'
+import { groupsTopicName } from '../../../src/broker/partitions/internal-topics.ts'
 import { ListGroups } from '../../../src/protocol/apis/list-groups.ts'
 import { Node } from '../../support/node.ts'
-import { whole } from '../../support/whole.ts'
+import { SimulatedCluster } from '../../support/simulated-cluster.ts'
 
 const day = 86_400_000
 const pin = { 'cleanup.policy': 'snapshot', 'lograft.snapshot.pin.groups': 'other, pinned' }
@@ -35,6 +38,9 @@ for (const limit of [{ heapBytesMax: 3_000_000 }, { 'lograft.groups.max': 200 }]
   t.test(`new groups displace idle ones at ${Object.keys(limit)}`, async (t) => {
     const node = await start(t, limit)
     for (let n = 0; n < 130; n++) await node.commit(`old-${n}`, 'events', 2)
+    await node.restart()
+    await node.clock.advance(1000)
+    await node.commit('done', 'events', 2)
     await node.stall(8 * day)
     t.strictSame(await committed(node), { pinned: 2, behind: 1, done: 2 })
     let groups = 0
@@ -46,12 +52,45 @@ for (const limit of [{ heapBytesMax: 3_000_000 }, { 'lograft.groups.max': 200 }]
     }
     await add(120)
     t.ok((await node.ask(ListGroups, {})).groups.length < 160, 'below 80%')
-    t.strictSame(await committed(node), { pinned: 2, behind: 1, done: -1 })
+    t.strictSame(await committed(node), { pinned: 2, behind: -1, done: 2 })
     await add(50)
     t.strictSame(await committed(node), { pinned: 2, behind: -1, done: -1 })
-    t.match(
-      node.events.filter(({ event }) => event === 'group.evicted'),
-      whole([{ level: 'warn', groupId: 'behind' }]),
+    const warnings = node.events.filter(({ event, level }) => event === 'group.evicted' && level === 'warn')
+    t.strictSame(
+      warnings.map(({ groupId }) => groupId),
+      ['behind', ...Array.from({ length: 130 }, (_, n) => `old-${n}`), 'done'],
     )
   })
 }
+
+t.test('an eviction is logged although its coordinator loses the leadership before the commit', async (t) => {
+  const settings = { 'offsets.topic.num.partitions': 1, 'lograft.groups.max': 4 }
+  const growths = t.capture(GroupEviction.prototype, 'noteGrowth', GroupEviction.prototype.noteGrowth)
+  await SimulatedCluster.run({ brokers: 3, settings }, async (cluster) => {
+    await cluster.start()
+    await cluster.createTopic('events', 3)
+    await cluster.withClient(async (client) => {
+      for (const groupId of ['a', 'b', 'c', 'd'])
+        await client.admin().resetOffsets(groupId, { topics: ['events'], to: 'end' })
+    })
+    const topics = await cluster.withClient((client) => client.admin().listTopics({ internal: true }))
+    const leader = cluster.machine(topics.find(({ name }) => name === groupsTopicName)!.partitions[0]!.leader)
+    const coordinator = growths().at(-1)!.args[0] as GroupExecutor
+    coordinator.query((state) => Object.assign(state, { timeZeroMs: state.timeZeroMs + 8 * day }))
+    // The followers get the eviction, but the leader does not hear of that.
+    for (const { host } of cluster.machines) if (host !== leader.host) cluster.net.cut(host, leader.host)
+    await t.rejects(coordinator.execute({ type: 'evict' }), { code: 'NOT_COORDINATOR' })
+    cluster.net.healAll()
+    await cluster.untilInSync()
+    await cluster.pass(1000)
+    const left = await cluster.withClient((client) => client.admin().listGroups())
+    const warnings = cluster.events.filter(({ event }) => event === 'group.evicted')
+    t.strictSame(
+      [warnings, left].map((list) => list.map(({ groupId }) => groupId)),
+      [
+        ['a', 'b'],
+        ['c', 'd'],
+      ],
+    )
+  })
+})

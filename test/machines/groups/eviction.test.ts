@@ -1,28 +1,20 @@
 import t from 'tap'
-import type { EvictCommand } from '../../../src/machines/groups/commands.ts'
 import { measureOffsets } from '../../../src/machines/groups/footprint.ts'
 import { emptyCluster } from '../../../src/machines/groups/modern/context.ts'
 import type { GroupSettings } from '../../../src/machines/groups/settings.ts'
 import { encodeSubscription } from '../../../src/protocol/consumer-protocol.ts'
 import { replayGroupOf } from '../../../src/protocol/replay-marks.ts'
+import { restoredGroups } from '../../../src/tools/backup/restore/restored-state.ts'
+import { whole } from '../../support/whole.ts'
 import { Client, GroupsHarness, stabilize, topicId } from './harness.ts'
 
 const day = 86_400_000
-const range = (logStart: number, highWatermark: number) => ({ logStart, highWatermark })
-/** Offset 10 is the end of `t`. The second partition of `grown` has records, and `offline` has no leader. */
-const ranges: EvictCommand['ranges'] = new Map([
-  ['t', new Map([[0, range(0, 10)]])],
-  ['emptied', new Map([[0, range(10, 10)]])],
-  ['grown', new Map([range(0, 10), range(0, 1)].entries())],
-])
 
 function coordinator(settings: Partial<GroupSettings>) {
-  const byName = (name: string) => ({ name, id: topicId, placements: name === 'grown' ? [[], []] : [[]] })
   const harness = new GroupsHarness(
     { offsetsRetentionCheckIntervalMs: day, groupMaxSessionTimeoutMs: 20 * day, ...settings },
     {
       ...emptyCluster,
-      topics: { ...emptyCluster.topics, byName },
       pinnedGroups: () => new Set(['pinned']),
       marksForgottenCommits: () => true,
     },
@@ -32,7 +24,7 @@ function coordinator(settings: Partial<GroupSettings>) {
   /** Returns the groups that have gone. */
   const evict = () => {
     const before = [...harness.state.groups.keys()]
-    if (harness.ask({ type: 'findIdleTopics' }).value !== null) harness.ask({ type: 'evict', ranges })
+    if (harness.ask({ type: 'needsEviction' }).value) harness.ask({ type: 'evict' })
     harness.checkReplica()
     return before.filter((groupId) => !harness.state.groups.has(groupId))
   }
@@ -52,35 +44,54 @@ t.test('without a retention, offsets stay while there is room', async (t) => {
   t.strictSame([...harness.state.groups.keys()], ['simple', 'g'])
 })
 
-t.test('groups with nothing unread go first, and the longest idle first', async (t) => {
-  const { harness, commit, evict } = coordinator({ groupsMax: 100 })
-  const idle = { behind: [9, 't'], grown: [10, 'grown'], done: [10, 't'], emptied: [3, 'emptied'] } as const
-  commit('later')
-  for (const [groupId, [offset, topic]] of Object.entries(idle)) {
-    commit(groupId, offset, topic)
-    harness.advance(1000)
-  }
-  commit('later')
-  harness.advance(7 * day)
-  for (let n = 0; n < 70; n++) commit(`young-${n}`)
-  t.strictSame(evict(), [], 'at 75%')
-  for (let n = 0; n < 4; n++) harness.ask({ type: 'deleteGroup', groupId: `young-${n}` })
-  const order = [0, 1, 2, 3, 4].flatMap((n) => {
-    const before = new Set(harness.state.groups.keys())
-    const { withUnread } = harness.ask({ type: 'evict', ranges }).value
-    commit(`new-${n}`)
-    return [...before]
-      .filter((id) => !harness.state.groups.has(id))
-      .map((id) => [id, withUnread.includes(id)])
+const interruptions: Record<string, (harness: GroupsHarness) => void> = {
+  nothing() {},
+  'a failover': (harness) => harness.failOver(),
+  'a failover to a broker whose clock is behind'(harness) {
+    harness.steppedMs -= 100 * day
+    harness.failOver()
+  },
+  'a restore'(harness) {
+    harness.replica = restoredGroups(harness.state)
+    harness.failOver()
+  },
+}
+
+for (const [name, interrupt] of Object.entries(interruptions)) {
+  t.test(`the group that has been idle longest goes first, after ${name}`, async (t) => {
+    const { harness, commit } = coordinator({ groupsMax: 100 })
+    const [running, visiting] = ['running', 'visiting'].map((groupId) => {
+      commit(groupId)
+      return new Client(harness, groupId, { groupId, sessionTimeoutMs: 3 * day })
+    }) as [Client, Client]
+    stabilize(running)
+    const history = [
+      () => commit('recommitted'),
+      () => commit('behind', 0),
+      () => commit('done'),
+      () => {
+        stabilize(visiting)
+        visiting.leave()
+      },
+      () => commit('recommitted', 10, 'other'),
+      () => commit('last'),
+    ]
+    for (const step of history) {
+      harness.advance(60_000)
+      step()
+    }
+    interrupt(harness)
+    harness.advance(11 * day)
+    for (let n = 0; n < 65; n++) commit(`young-${n}`)
+    const order = [0, 1, 2, 3, 4, 5].flatMap((n) => {
+      const before = [...harness.state.groups.keys()]
+      harness.ask({ type: 'evict' })
+      commit(`new-${n}`)
+      return before.filter((groupId) => !harness.state.groups.has(groupId))
+    })
+    t.strictSame(order, ['behind', 'done', 'visiting', 'recommitted', 'last', 'running'])
   })
-  t.strictSame(order, [
-    ['done', false],
-    ['emptied', false],
-    ['later', false],
-    ['behind', true],
-    ['grown', true],
-  ])
-})
+}
 
 t.test('eviction frees memory from 75% down to 70%', async (t) => {
   const offsetsBytesMax = 200_000
@@ -92,17 +103,6 @@ t.test('eviction frees memory from 75% down to 70%', async (t) => {
   for (let n = 0; fill() <= 0.75; n++) commit(`new-${n}`)
   evict()
   t.ok(fill() > 0.69 && fill() <= 0.7, `${fill()}`)
-})
-
-t.test('a group without a report from its leaders goes only just before the limit', async (t) => {
-  const { harness, commit, evict } = coordinator({ groupsMax: 10 })
-  commit('behind', 9)
-  commit('unknown', 10, 'offline')
-  harness.advance(7 * day)
-  for (let n = 0; n < 7; n++) commit(`young-${n}`)
-  t.strictSame(evict(), [])
-  commit('last')
-  t.strictSame(evict(), ['behind', 'unknown'])
 })
 
 t.test('none goes within seven days of its last commit or member', async (t) => {
@@ -121,17 +121,44 @@ t.test('none goes within seven days of its last commit or member', async (t) => 
   t.strictSame(evict(), ['g'])
 })
 
-t.test('a group with members loses only the offsets of topics that it has left', async (t) => {
-  const { harness, evict } = coordinator({ groupsMax: 1 })
+for (const [limit, kept] of [
+  [{ offsetsBytesMax: 1 }, ['t']],
+  [{ groupsMax: 1 }, ['t', 'left']],
+] as const) {
+  t.test(`at ${Object.keys(limit)}, a group with members keeps the offsets of ${kept}`, async (t) => {
+    const { harness, evict } = coordinator(limit)
+    const metadata = encodeSubscription({ topics: ['t'] }, 0)
+    const member = new Client(harness, 'member', { sessionTimeoutMs: 20 * day, metadata })
+    stabilize(member)
+    for (const topic of ['t', 'left']) member.commit(topic, 0, 10)
+    harness.advance(8 * day)
+    evict()
+    t.strictSame(
+      harness.fetchAll().map(({ name }) => name),
+      kept,
+    )
+  })
+}
+
+t.test('every eviction has a warning, whatever the group loses', async (t) => {
+  const { harness, commit } = coordinator({ offsetsBytesMax: 1 })
   const metadata = encodeSubscription({ topics: ['t'] }, 0)
   const member = new Client(harness, 'member', { sessionTimeoutMs: 20 * day, metadata })
   stabilize(member)
-  for (const topic of ['t', 'emptied']) member.commit(topic, 0, 10)
+  member.commit('left', 0, 10)
+  commit('idle')
   harness.advance(8 * day)
-  evict()
-  t.strictSame(
-    harness.fetchAll().map(({ name }) => name),
-    ['t'],
+  commit('without topics', 10, 'deleted')
+  harness.ask({ type: 'forgetTopics', topics: [{ name: 'deleted', topicId }] })
+  const { machine, state, now } = harness
+  const { changes } = machine.decide(state, { type: 'evict' }, now, 1)
+  t.match(
+    machine.eventsOf?.(state, { type: 'evict' }, changes).filter(({ level }) => level === 'warn'),
+    whole([
+      { event: 'group.evicted', groupId: 'g', message: /has lost its offsets in left,/ },
+      { event: 'group.evicted', groupId: 'idle' },
+      { event: 'group.evicted', groupId: 'without topics' },
+    ]),
   )
 })
 

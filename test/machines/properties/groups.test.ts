@@ -70,7 +70,7 @@ const commands: fc.Arbitrary<GroupCommand> = fc.oneof(
     command('fetchOffsets', { groupId, topics: fc.option(partitions), requireStable: fc.boolean() }),
     command('describeGroup', { groupId }),
     command('expire', {}),
-    command('evict', { ranges: fc.constant(new Map()) }),
+    command('evict', {}),
   ),
 )
 

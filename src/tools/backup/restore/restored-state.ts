@@ -96,8 +96,8 @@ export function originalPlacements({ topics }: Readonly<ClusterState>): Original
 /** The groups keep their type and offsets. They lose their members, and the offsets of open transactions. */
 export function restoredGroups(old: Readonly<GroupsState>): GroupsState {
   const state = { ...emptyGroupsState(), delivery: old.delivery }
-  // Give emptied groups the newest time in the state: offsets expire from a group's last change, which may be old.
-  const changedMs = newestMs(old)
+  // A group with members was active after every idle one, however old its last change and commit are.
+  const changedMs = newestMs(old) + 1
   for (const [groupId, { membership, modern, offsets, forgottenCommitMs }] of old.groups) {
     const hadMembers = membership.members.length + (modern?.members.size ?? 0) > 0
     const generation = membership.generation + 1
