@@ -64,7 +64,7 @@ t.test('the examples in docs/client.md', async (t) => {
     tsBuildInfoFile: null,
     declaration: false,
     emitDeclarationOnly: false,
-    sourceMap: false,
+    rewriteRelativeImportExtensions: true,
     // The declarations that package.json names exist only after packing.
     paths: Object.fromEntries(Object.entries(entryPointsOf(root)).map(([name, file]) => [name, [file]])),
   }

@@ -1,6 +1,8 @@
 // @slow
 import { spawnSync } from 'node:child_process'
+import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { buildSync } from 'esbuild'
 import t from 'tap'
 
 const pathOf = (file: string) => fileURLToPath(new URL(file, import.meta.url))
@@ -20,6 +22,9 @@ t.test('the decoders that replace them without koffi pass the tests of produced 
 t.test('zstd is accepted with neither koffi nor WebAssembly', async (t) => {
   const program =
     "String(require(process.argv[1]).expandProduced('zstd', zlib.zstdCompressSync('abc'), 3).records)"
-  const module = pathOf('../../src/records/codecs.ts')
+  // Node needs WebAssembly to strip types, so this process gets JavaScript.
+  const module = join(t.testdir(), 'codecs.mjs')
+  const entryPoints = [pathOf('../../src/records/codecs.ts')]
+  buildSync({ entryPoints, outfile: module, bundle: true, platform: 'node', format: 'esm' })
   t.equal(run('--no-addons', '--jitless', '-p', program, module).stdout, 'abc\n')
 })

@@ -33,7 +33,7 @@ async function loadedBy(t: Test, settings: Settings): Promise<string[]> {
     t.equal(String(value), 'a')
   t.equal((await fetch(`${broker.http}/metrics`)).status, 200)
   const urls = readFileSync(log, 'utf8').trim().split('\n')
-  return urls.filter((url) => /build\/src\/remote\/|node_modules\/(aws4|@aws-sdk)\//.test(url))
+  return urls.filter((url) => /\/src\/remote\/|node_modules\/(aws4|@aws-sdk)\//.test(url))
 }
 
 t.test('a bare broker loads nothing of it', async (t) => {
