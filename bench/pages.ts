@@ -103,7 +103,6 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
         ],
       ),
     sick: () => blockOf('sick', () => sickTables(readResults('sick'))),
-    client: () => tableOf('client', /records\/s/, /single|100$/),
     typed: () => blockOf('typed', () => markdownTable(saved('typed'))),
   },
   'docs/kafkajs.md': {
@@ -129,11 +128,9 @@ const blocksByPage: Readonly<Record<string, Readonly<Record<string, () => string
     migrate: () => tableOf('migrate'),
     restart: () => tableOf('restart', /start after|MB when/, /partitions/),
     queues: () => tableOf('queues', /jobs\/s|p50|p99/, /^(backlog|live|workers|due|shuffled)$/),
-    start: () => [tableOf('start', /./, /three/), tableOf('restart', /./, /log/)].join('\n\n'),
+    start: () => tableOf('start', /./, /three/),
     brokers: () => tableOf('brokers', /requests/, /two/),
-    overhead: () => tableOf('brokers', /memory|connections/, /overhead/),
     scale: scaleTable,
-    client: () => [tableOf('client', /CPU/), tableOf('client', /records\/s/, /1024$/)].join('\n\n'),
     disk: () =>
       table(['defaults', 'production'], ratesWith(bareDisk, [...rates(), ...operations()]), [
         'lograft',

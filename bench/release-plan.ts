@@ -112,7 +112,6 @@ export const parts: readonly Part[] = [
     minutes: 6,
     steps: [
       { benchmark: 'kafkajs', scenarios: ['batched', 'single', 'each-message', 'idle'] },
-      { benchmark: 'client', scenarios: ['single', 'batched-100', 'consume-100'], rounds: 3 },
       { benchmark: 'typed', scenarios: ['send-json', 'loop-json', 'send-avro', 'loop-avro'] },
     ],
   },
