@@ -2,6 +2,7 @@
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { Argument, Command, InvalidArgumentError, Option } from 'commander'
+import { DocumentReads, namingDocuments } from './runner/documents.ts'
 import { environment } from './runner/environment.ts'
 import { Fingerprint } from './runner/fingerprint.ts'
 import { Journal } from './runner/journal.ts'
@@ -84,8 +85,11 @@ function defaultJobs(units: readonly Unit[]): number {
   return isFastOnly ? Math.min(2 * cores, 8) : Math.max(2, Math.min(Math.floor(cores / 2), 4))
 }
 
-/** Runs the groups of units in their order. */
-async function run(groups: readonly Unit[][], onResult?: (result: UnitResult) => void): Promise<Report> {
+/**
+ * Runs the groups of units in their order.
+ * @param onBatch is called before each batch starts, and returns the function that gets the batch's results
+ */
+async function run(groups: readonly Unit[][], onBatch?: () => (result: UnitResult) => void): Promise<Report> {
   const units = groups.flat()
   const { jobs = defaultJobs(units), verbose = units.length === 1, minutes = Infinity } = options
   const names = units.map(({ name }) => name)
@@ -95,6 +99,7 @@ async function run(groups: readonly Unit[][], onResult?: (result: UnitResult) =>
   const work = async () => {
     for (const batch of queue) {
       if (performance.now() > minutes * 60_000) return
+      const onResult = onBatch?.()
       for await (const output of runBatch(batch.map((unit) => unit.command))) {
         const result = resultsOf(batch.shift()?.name ?? '', output, options.skips)
         onResult?.(result)
@@ -114,19 +119,33 @@ async function runOnce(units: Unit[]): Promise<boolean> {
 
 async function resume(units: readonly Unit[]): Promise<boolean> {
   const fingerprint = new Fingerprint(root, process.env)
-  const journal = new Journal(join(root, `build/test-results/${fingerprint.id}.jsonl`))
+  const journal = new Journal(join(root, `build/test-results/${fingerprint.id}.jsonl`), fingerprint.documentsId)
   // An interrupted run prints its status too.
   process.once('exit', () => print(statusLines(units, journal, options.verbose ?? false).join('\n')))
   const left = units.filter(({ name }) => journal.stateOf(name) !== 'passed')
   if (!options.status) {
     print(`${left.length} of ${units.length} units are left to run`)
+    const namesDocument = namingDocuments(root)
+    const readers = new Set(left.filter(({ file }) => namesDocument(file.path)).map(({ name }) => name))
+    const reads = new DocumentReads(fingerprint.documents)
+    if (!reads.isObservable) print('This file system has no access times, so editing a document repeats all units.')
+    const onBatch = () => {
+      const countAtStart = reads.count()
+      return (result: UnitResult) => {
+        const changed = fingerprint.changedSource()
+        if (changed !== undefined) command.error(`${changed} has changed, so no further result would count`)
+        journal.add(result, reads.count() !== countAtStart || readers.has(result.unit))
+      }
+    }
+    const kindOf = ({ name }: Unit) => {
+      if (journal.testsOf(name).length > 0) return 'repeated'
+      return readers.has(name) ? 'reading' : 'others'
+    }
+    const { others = [], reading = [], repeated = [] } = Object.groupBy(left, kindOf)
+    // A read counts against every unit that is running, so the known readers wait until the other units have ended.
+    await run([others], onBatch)
     // Repeated attempts come last, so that short runs make progress whatever fails.
-    const untried = left.filter(({ name }) => journal.testsOf(name).length === 0)
-    await run([untried, left.filter((unit) => !untried.includes(unit))], (result) => {
-      const changed = fingerprint.changedSource()
-      if (changed !== undefined) command.error(`${changed} has changed, so no further result would count`)
-      journal.add(result)
-    })
+    await run([reading, repeated], onBatch)
   }
   return left.every(({ name }) => journal.stateOf(name) === 'passed')
 }

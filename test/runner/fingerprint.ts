@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { isDocument } from './documents.ts'
 
 /** Other entries of the root, such as `data` or the log of a run, decide no result. */
 const testedEntries = /^(\.ci|bench|client|docker|docs|examples|scripts|src|test|\w.*\.(json|md))$/
@@ -17,8 +18,11 @@ function sourcesOf(checkout: string, directory = ''): string[] {
 }
 
 export class Fingerprint {
-  /** Covers the sources, Node and the tests' variables. */
+  /** Covers the code, Node and the tests' variables. It has the documents' names too, because a test can learn those without a read. */
   readonly id: string
+  /** Covers the content of the documents. */
+  readonly documentsId: string
+  readonly documents: string[] = []
   readonly #modifiedMs = new Map<string, number>()
 
   constructor(checkout: string, environment: NodeJS.ProcessEnv) {
@@ -26,17 +30,23 @@ export class Fingerprint {
       .filter(([name, value]) => /^(LOGRAFT_|TAP_(GREP|ONLY))/.test(name) && value !== undefined)
       .map((entry) => entry.join('='))
     const hash = createHash('sha256').update([process.version, process.platform, ...variables.sort()].join())
+    const documentsHash = createHash('sha256')
     for (const source of sourcesOf(checkout).sort()) {
       const path = join(checkout, source)
-      this.#modifiedMs.set(path, statSync(path).mtimeMs)
-      hash.update(`\0${source}\0`).update(readFileSync(path))
+      this.#modifiedMs.set(path, statSync(path).mtime.getTime())
+      hash.update(`\0${source}\0`)
+      if (isDocument(source)) {
+        this.documents.push(path)
+        documentsHash.update(`\0${source}\0`).update(readFileSync(path))
+      } else hash.update(readFileSync(path))
     }
     this.id = hash.digest('hex').slice(0, 12)
+    this.documentsId = documentsHash.digest('hex').slice(0, 12)
   }
 
-  /** Returns a source that has been modified or deleted since. */
+  /** Returns a source that has been modified or deleted since. It compares whole milliseconds, which `DocumentReads` preserves. */
   changedSource(): string | undefined {
-    const modifiedMs = (path: string) => statSync(path, { throwIfNoEntry: false })?.mtimeMs
+    const modifiedMs = (path: string) => statSync(path, { throwIfNoEntry: false })?.mtime.getTime()
     return [...this.#modifiedMs].find(([path, ms]) => modifiedMs(path) !== ms)?.[0]
   }
 }

@@ -6,6 +6,11 @@ import { isPlatformSkip, type TestResult, type UnitResult } from './results.ts'
 /** A unit that has skipped a test for lack of a tool has not run. */
 export type UnitState = 'passed' | 'failed' | 'not run'
 
+interface Attempt extends UnitResult {
+  /** If the unit may have read a document, the attempt counts only for the documents with this id. */
+  readonly documentsId?: string
+}
+
 function stateAfter(attempt: UnitResult | undefined): UnitState {
   if (attempt === undefined) return 'not run'
   if (attempt.tests.some(({ status }) => status === 'failed')) return 'failed'
@@ -16,21 +21,28 @@ function stateAfter(attempt: UnitResult | undefined): UnitState {
 
 export class Journal {
   readonly path: string
-  readonly #attempts: UnitResult[] = []
+  readonly #documentsId: string
+  readonly #attempts: Attempt[] = []
 
-  constructor(path: string) {
+  constructor(path: string, documentsId: string) {
     this.path = path
+    this.#documentsId = documentsId
     for (const line of existsSync(path) ? readFileSync(path, 'utf8').split('\n') : []) {
       try {
-        this.#attempts.push(JSON.parse(line))
+        const attempt: Attempt = JSON.parse(line)
+        if ((attempt.documentsId ?? documentsId) === documentsId) this.#attempts.push(attempt)
       } catch {
         // A killed run can leave a partial line, whose unit runs again.
       }
     }
   }
 
-  add(result: UnitResult): void {
-    const attempt = stateAfter(result) === 'failed' ? result : { ...result, log: '' }
+  add(result: UnitResult, readsDocuments: boolean): void {
+    const attempt: Attempt = {
+      ...result,
+      ...(stateAfter(result) !== 'failed' && { log: '' }),
+      ...(readsDocuments && { documentsId: this.#documentsId }),
+    }
     mkdirSync(dirname(this.path), { recursive: true })
     // The line break comes first, so that it also ends a partial line.
     appendFileSync(this.path, `\n${JSON.stringify(attempt)}`)

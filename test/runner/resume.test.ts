@@ -120,3 +120,25 @@ t.test('a unit that lacks a tool has not run, and a change of a source ends the 
     errors: 'a.test.ts has changed',
   })
 })
+
+t.test('an edit of a document repeats the units that read documents, however they do it', async (t) => {
+  const { pathOf, run } = checkoutWith(t, {
+    a: `import { title } from './page.ts'\nt.test('through a helper', async (t) => { ran('a'); t.ok(title) })`,
+    b: `// See 'README.md'.\nt.test('only in a comment', async (t) => { ran('b'); t.pass() })`,
+    c: `import { execFileSync } from 'node:child_process'
+      const program = 'fs.readFileSync(fs.readdirSync(".").find((name) => name.startsWith("READ")))'
+      t.test('in a child, without its name', async (t) => { ran('c'); t.ok(execFileSync(process.execPath, ['-e', program])) })`,
+    d: `t.test('not at all', async (t) => { ran('d'); t.pass() })`,
+  })
+  writeFileSync(pathOf('test/page.ts'), `import fs from 'node:fs'\nexport const title = fs.readFileSync('README.md', 'utf8')`)
+  writeFileSync(pathOf('README.md'), 'first')
+  const first = await run('--resume')
+  t.strictSame([first.code, first.ran], [0, ['b', 'c', 'd', 'a']])
+  t.match(await run('--status'), { code: 0 })
+  writeFileSync(pathOf('README.md'), 'second')
+  const second = await run('--resume')
+  const repeated = first.output.includes('no access times') ? first.ran : ['c', 'a']
+  t.strictSame([second.code, second.ran], [0, repeated])
+  writeFileSync(pathOf('NEW.md'), '')
+  t.match(await run('--status'), { code: 1, output: '4 have not run' })
+})

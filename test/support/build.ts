@@ -12,6 +12,9 @@ function isStale(): boolean {
   const builtMs = Number(readFileSync(buildStamp, 'utf8'))
   const below = (top: string) =>
     readdirSync(join(root, top), { recursive: true, encoding: 'utf8' }).map((name) => join(top, name))
+  // The kafkajs package has copies of these pages. The runner changes their status, so only a modification counts.
+  const pages = ['docs/kafkajs.md', 'docs/reference/kafkajs-differences.md']
+  if (pages.some((page) => statSync(join(root, page)).mtimeMs > builtMs)) return true
   return ['package-lock.json', ...['src', 'client', 'scripts'].flatMap((top) => [top, ...below(top)])].some(
     (path) => statSync(join(root, path)).ctimeMs > builtMs,
   )

@@ -17,12 +17,17 @@ const bugsDirectory = 'test/sim/bugs'
 /** Shorter pieces of a pattern would occur in nearly every file. */
 const wordsLengthMin = 6
 
-/** The files that differ between a commit and the working tree, including new ones. @throws if git does not know the commit */
+/**
+ * The files of the product and the simulation that differ between a commit and the working tree, including new ones.
+ * Without these paths git would read the documents, and an edit of those would repeat the planted bugs.
+ * @throws if git does not know the commit
+ */
 export function filesChangedSince(commit: string): Set<string> {
   const git = (...args: string[]) => execFileSync('git', args, { cwd: root, encoding: 'utf8' }).split('\n')
+  const paths = ['src', 'client', 'test/sim']
   return new Set([
-    ...git('diff', '--name-only', '--no-renames', '--end-of-options', commit, '--'),
-    ...git('ls-files', '--others', '--exclude-standard'),
+    ...git('diff', '--name-only', '--no-renames', '--end-of-options', commit, '--', ...paths),
+    ...git('ls-files', '--others', '--exclude-standard', '--', ...paths),
   ])
 }
 
