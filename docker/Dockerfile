@@ -5,6 +5,7 @@ FROM node:26 AS build
 WORKDIR /lograft
 ENV npm_package_config_node_gyp_nodedir=/usr/local JOBS=max
 COPY package.json package-lock.json ./
+# Without scripts/, this step builds nothing, so its layer outlasts a change of the source.
 RUN npm ci --no-audit --no-fund
 COPY tsconfig.json ./
 COPY scripts scripts

@@ -9,7 +9,7 @@ import { quote, runPage } from './page-shell.ts'
 const root = new URL('../../', import.meta.url)
 const page = readFileSync(new URL('docs/tutorial.md', root), 'utf8')
 
-/** Links the checkout as `npm install DIRECTORY` does, without its `prepare` script. test/package tests real installs. */
+/** Links the checkout as `npm install DIRECTORY` does. test/package tests real installs. */
 const install = [
   'mkdir -p node_modules/.bin',
   `ln -s ${quote(fileURLToPath(root))} node_modules/lograft`,

@@ -10,6 +10,7 @@ interface Manifest {
   readonly dependencies: Readonly<Record<string, string>>
   readonly optionalDependencies: Readonly<Record<string, string>>
   readonly engines: { readonly node: string }
+  readonly scripts: Readonly<Record<string, string>>
 }
 
 interface LockedPackage {
@@ -67,3 +68,10 @@ t.test(
     )
   },
 )
+
+t.test('lograft has no script that npm counts as an install script of a tarball or a git URL', async (t) => {
+  t.strictSame(
+    ['preinstall', 'install', 'postinstall', 'prepare'].filter((name) => name in manifest.scripts),
+    [],
+  )
+})
