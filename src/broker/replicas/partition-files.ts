@@ -161,7 +161,10 @@ export class PartitionFiles {
     this.stored = this.stored.filter((other) => other !== member)
   }
 
-  /** Sets a released replica aside until it has been compared with the leader, unless it followed one in this run. */
+  /**
+   * Sets the files of a released replica aside, because they may hold records that the leader lacks. The replica that
+   * this broker opened last needs no such check: Raft has already compared its log with the leader's.
+   */
   async #keepIfUnchecked(member: number): Promise<void> {
     const { dataDirectory, replicas, clock } = this.#context
     const directoryName = this.directoryOf(member)

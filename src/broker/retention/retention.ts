@@ -215,7 +215,10 @@ export class Retention extends BackgroundLoop {
     this.#checks.set(watched, 0)
   }
 
-  /** Followers only observe their segments, so that a failover does not make those of a wrong clock young again. */
+  /**
+   * Only the leader deletes, but followers track the ages of their segments too. A segment that a wrong clock has dated
+   * in the future ages from its first sighting, and that age would otherwise start again at each failover.
+   */
   async #check(watched: Watched, mayDelete: boolean): Promise<void> {
     const { partition, ages } = watched
     watched.isChanged = false

@@ -167,7 +167,10 @@ export class WalRestore {
     }
   }
 
-  /** An index that was built around a hole lacks its batches, and would hide any bytes that they leave of the hole. */
+  /**
+   * Removes a segment's index before batches are restored into a hole of the segment. The index lacks the restored
+   * batches. If the batches fill only part of the hole, the index would also hide the damaged bytes that remain.
+   */
   async #dropIndex(path: string): Promise<void> {
     const { disk, directory } = this.#options
     const segment = segmentFiles(disk, directory).find((file) => file.path === path)

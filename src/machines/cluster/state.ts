@@ -127,7 +127,10 @@ export type FactorSource = (typeof factorSources)[number]
 export interface PlacementHistory {
   /** The first voters of its quorum, which are in force until the log has a mark of voters. */
   readonly founders: readonly number[]
-  /** The founders that still hold it. Incarnation 0 cannot tell: below feature level 4, later replicas have it too. */
+  /**
+   * The founders that still have their original replica. A replica's incarnation does not show whether it is an original,
+   * because replicas that were added below feature level 4 have incarnation 0 too.
+   */
   readonly kept: readonly number[]
   /** Rises with every reassignment, from feature level 4 on. It becomes the incarnation of the replicas added then. */
   readonly revision: number
