@@ -13,6 +13,8 @@ if (Number.parseInt(process.versions.node, 10) < 26) {
   process.exit(1)
 }
 if (spawnSync('npm run prepack', { shell: true, stdio: 'inherit' }).status !== 0) {
-  console.error('lograft is not built. The build needs the development dependencies: run "npm ci --include=dev".')
+  console.error(
+    'lograft is not built. The build needs the development dependencies: run "npm ci --include=dev".',
+  )
   process.exit(1)
 }

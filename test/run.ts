@@ -119,7 +119,10 @@ async function runOnce(units: Unit[]): Promise<boolean> {
 
 async function resume(units: readonly Unit[]): Promise<boolean> {
   const fingerprint = new Fingerprint(root, process.env)
-  const journal = new Journal(join(root, `build/test-results/${fingerprint.id}.jsonl`), fingerprint.documentsId)
+  const journal = new Journal(
+    join(root, `build/test-results/${fingerprint.id}.jsonl`),
+    fingerprint.documentsId,
+  )
   // An interrupted run prints its status too.
   process.once('exit', () => print(statusLines(units, journal, options.verbose ?? false).join('\n')))
   const left = units.filter(({ name }) => journal.stateOf(name) !== 'passed')
@@ -128,7 +131,8 @@ async function resume(units: readonly Unit[]): Promise<boolean> {
     const namesDocument = namingDocuments(root)
     const readers = new Set(left.filter(({ file }) => namesDocument(file.path)).map(({ name }) => name))
     const reads = new DocumentReads(fingerprint.documents)
-    if (!reads.isObservable) print('This file system has no access times, so editing a document repeats all units.')
+    if (!reads.isObservable)
+      print('This file system has no access times, so editing a document repeats all units.')
     const onBatch = () => {
       const countAtStart = reads.count()
       return (result: UnitResult) => {

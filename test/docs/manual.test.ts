@@ -31,7 +31,8 @@ t.test('of the hand-written pages, only upgrades.md mentions feature levels', as
 })
 
 t.test('no guide but upgrades.md speaks of earlier releases', async (t) => {
-  const earlier = /(earlier|previous|older) release|\b(release|version|lograft|since|before|of|to) 0\.\d+\b(?!\.\d| m?s\b)/i
+  const earlier =
+    /(earlier|previous|older) release|\b(release|version|lograft|since|before|of|to) 0\.\d+\b(?!\.\d| m?s\b)/i
   t.strictSame(
     guides.filter((page) => earlier.test(read(page))),
     ['docs/upgrades.md'],

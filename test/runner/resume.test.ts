@@ -130,7 +130,10 @@ t.test('an edit of a document repeats the units that read documents, however the
       t.test('in a child, without its name', async (t) => { ran('c'); t.ok(execFileSync(process.execPath, ['-e', program])) })`,
     d: `t.test('not at all', async (t) => { ran('d'); t.pass() })`,
   })
-  writeFileSync(pathOf('test/page.ts'), `import fs from 'node:fs'\nexport const title = fs.readFileSync('README.md', 'utf8')`)
+  writeFileSync(
+    pathOf('test/page.ts'),
+    `import fs from 'node:fs'\nexport const title = fs.readFileSync('README.md', 'utf8')`,
+  )
   writeFileSync(pathOf('README.md'), 'first')
   const first = await run('--resume')
   t.strictSame([first.code, first.ran], [0, ['b', 'c', 'd', 'a']])
