@@ -1,5 +1,5 @@
 /** Results as tables, for the terminal and for the manual. */
-import Table from 'cli-table3'
+import { layOutTable } from '../src/tools/cli/table-layout.ts'
 import type { Results, Run, Scenario } from './benchmark.ts'
 import { otherBuild } from './builds.ts'
 import { bareDisk } from './limits/disk.ts'
@@ -77,9 +77,7 @@ export function fullTable(scenarios: readonly Scenario[], results: Results, save
       ({ scenario, metric }) => medianOf(valueIn(saved[scenario.name] ?? [], metric, 'lograft')),
     ],
   ])
-  const table = new Table({ head, style: { head: [], border: [], compact: true } })
-  table.push(...body)
-  return table.toString()
+  return layOutTable(head, body, Infinity).join('\n')
 }
 
 /**

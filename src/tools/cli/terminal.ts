@@ -134,30 +134,10 @@ export async function printTable(
   abbreviated: readonly string[] = [],
 ): Promise<void> {
   const cells = rows.map((row) => row.map((cell) => visible(String(cell))))
-  if (process.stdout.isTTY && process.stdout.columns > 0) {
-    const { layOutTable } = await import('./table-layout.ts')
-    return print(layOutTable(head, cells, process.stdout.columns, abbreviated))
-  }
-  const { default: Table } = await import('cli-table3')
-  const table = new Table({
-    head: [...head],
-    chars: plain,
-    style: { head: [], border: [], compact: true, 'padding-left': 0, 'padding-right': 2 },
-  })
-  for (const row of cells) table.push(row)
-  const lines = table.toString().split('\n')
-  await print(lines.map((line) => line.trimEnd()))
+  const { layOutTable } = await import('./table-layout.ts')
+  const widthMax = (process.stdout.isTTY && process.stdout.columns) || Infinity
+  await print(layOutTable(head, cells, widthMax, abbreviated))
 }
-
-const plain = Object.fromEntries(
-  [
-    'top top-mid top-left top-right bottom bottom-mid bottom-left bottom-right',
-    'left left-mid mid mid-mid right right-mid middle',
-  ]
-    .join(' ')
-    .split(' ')
-    .map((name) => [name, '']),
-)
 
 export interface ProgressBar {
   update(done: number): void
