@@ -46,13 +46,19 @@ const onlyStart: Plugin = {
     ),
 }
 
-/** Only `simulate` uses the two parsers, which does not justify a dependency. jest could not load the decoder, an ES module. */
+/**
+ * Only `simulate` uses the two parsers, which does not justify a dependency. jest could not load the decoder or TypeBox,
+ * which are ES modules, and loading TypeBox's 700 files would stall a broker at its first HTTP request.
+ */
 const inlinePackages: Plugin = {
   name: 'inline-packages',
   setup: (bundler) =>
-    bundler.onResolve({ filter: /^(acorn|cjs-module-lexer|@exodus\/bytes\/.+)$/ }, ({ path }) => ({
-      path: fileURLToPath(import.meta.resolve(path)),
-    })),
+    bundler.onResolve(
+      { filter: /^(acorn|cjs-module-lexer|@exodus\/bytes\/.+|typebox(\/.+)?)$/ },
+      ({ path }) => ({
+        path: fileURLToPath(import.meta.resolve(path)),
+      }),
+    ),
 }
 
 const startedMs = Date.now()

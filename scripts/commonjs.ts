@@ -6,7 +6,7 @@
 import { readFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { basename, dirname, join, relative } from 'node:path'
-import { build } from 'esbuild'
+import { transform } from 'esbuild'
 import { root as checkout, manifestOf, write } from './packages.ts'
 
 /** `tsc -b` writes the declarations here. */
@@ -38,15 +38,18 @@ function withPublicMembers(declarations: string): string {
   )
 }
 
+/** Node's own `require`, which loads ES modules. jest replaces `require`, `node:module` and `process`. */
+const nodeRequire =
+  'require("node:vm").runInThisContext("process").getBuiltinModule("node:module").createRequire(__filename)'
+
 async function convert(file: string): Promise<void> {
   const outfile = join(output, relative(bundle, file))
   const source = readFileSync(file, 'utf8')
   const original = JSON.stringify(relative(dirname(outfile), file).replaceAll('\\', '/'))
   // The URL of the original, so that worker threads and the console are found in the bundle.
   const url = `const importMetaUrl = new URL(${original}, require("node:url").pathToFileURL(__filename)).href;`
-  await build({
-    entryPoints: [file],
-    outfile,
+  const { code } = await transform(source, {
+    sourcefile: file,
     format: 'cjs',
     minifyWhitespace: true,
     lineLimit: 200,
@@ -55,9 +58,11 @@ async function convert(file: string): Promise<void> {
     // jest supports import() only with a flag.
     supported: { 'dynamic-import': false },
     define: { 'import.meta.url': 'importMetaUrl' },
-    banner: { js: `"use strict";${source.includes('import.meta.url') ? url : ''}` },
+    banner: `"use strict";${source.includes('import.meta.url') ? url : ''}`,
     logLevel: 'warning',
   })
+  // jose is only an ES module. It is not inlined, because users must be able to update the code that checks tokens.
+  write(outfile, code.replaceAll('require("jose")', `${nodeRequire}("jose")`))
 }
 
 const entryPoints = Object.values(manifestOf(root).exports).filter((entry) => typeof entry !== 'string')

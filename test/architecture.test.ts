@@ -322,10 +322,7 @@ t.test(
     const imports = sources.flatMap(({ path, imports }) =>
       path.startsWith('src/http/routes/') ? imports : [],
     )
-    t.strictSame(
-      new Set(imports.filter((specifier) => !specifier.startsWith('./'))),
-      new Set(['@sinclair/typebox']),
-    )
+    t.strictSame(new Set(imports.filter((specifier) => !specifier.startsWith('./'))), new Set(['typebox']))
   },
 )
 

@@ -74,7 +74,6 @@ const largePackages = [
   lazyModule(() => import('@fastify/fast-json-stringify-compiler')),
   lazyModule(() => import('fastify')),
   lazyModule(() => import('@fastify/swagger')),
-  lazyModule(() => import('@sinclair/typebox')),
   lazyModule(() => import('avsc')),
 ] as const
 const loadApplication = lazyModule(() => import('./application.ts'))

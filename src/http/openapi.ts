@@ -1,8 +1,8 @@
 /** The OpenAPI 3.1 document, built from the declared operations and their access. */
 import { STATUS_CODES } from 'node:http'
 import type { SwaggerOptions } from '@fastify/swagger'
-import { type TSchema, Type } from '@sinclair/typebox'
 import type { FastifySchema } from 'fastify'
+import { type TSchema, type TSchemaOptions, Type } from 'typebox'
 import type { HttpPolicy } from './access/policy.ts'
 import { permissionText, type RouteAccess } from './access/route-access.ts'
 import type { DeclaredRoute } from './routes/route.ts'
@@ -75,7 +75,10 @@ function accessText(access: RouteAccess | undefined): string {
 
 /** Documents fields with a default as optional. They are declared as required, because a handler always sees them. */
 function withOptionalDefaults(schema: TSchema): TSchema {
-  const { required, properties } = schema as { required?: string[]; properties?: Record<string, TSchema> }
+  const { required, properties } = schema as {
+    required?: string[]
+    properties?: Record<string, TSchemaOptions>
+  }
   if (required === undefined) return schema
   return { ...schema, required: required.filter((name) => properties?.[name]?.default === undefined) }
 }

@@ -1,5 +1,5 @@
-import { Type } from '@sinclair/typebox'
 import t from 'tap'
+import { Type } from 'typebox'
 import { oneOfStrings, StringOrNull, strict } from '../../src/http/routes/schemas.ts'
 import { convertScalars, type TypedSchema } from '../../src/http/scalar-conversion.ts'
 

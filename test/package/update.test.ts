@@ -36,10 +36,10 @@ t.test('a project can override fastify, and can update it', { timeout }, async (
   t.match(output, 'subjects: []')
 })
 
-t.test('the bundle has copies of only the libraries of the console and of simulate', async (t) => {
+t.test('the bundle has copies of only the libraries that are inlined on purpose', async (t) => {
   const licenses = readFileSync(join(installation.path, 'build/bundle/LICENSES.txt'), 'utf8')
   t.strictSame(licenses.match(/^\S+(?= \d\S* \(.*\)$)/gm), [
     ...['@fontsource-variable/inter', 'diff', 'jsonc-parser', 'preact', 'uplot'],
-    ...['@exodus/bytes', 'acorn', 'cjs-module-lexer'],
+    ...['@exodus/bytes', 'acorn', 'cjs-module-lexer', 'typebox'],
   ])
 })

@@ -1,6 +1,7 @@
 /** /api/groups: groups of all types, their lag, and resets of their offsets. */
-import type { Static } from '@sinclair/typebox'
+
 import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { Static } from 'typebox'
 import { type GroupDescription, KafkaError } from '../../../client/client.ts'
 import { configOfEach } from '../../../client/internal.ts'
 import { Refused } from '../../base/errors.ts'

@@ -1,6 +1,7 @@
 /** Schemas as the registry's clients send and expect them. */
-import type { Static } from '@sinclair/typebox'
+
 import type { FastifyReply } from 'fastify'
+import type { Static } from 'typebox'
 import { parseMetadata, parseRuleSet } from '../../registry/contract.ts'
 import { invalidSchema, notPermitted, RegistryError } from '../../registry/errors.ts'
 import type { SchemaRegistration } from '../../registry/registration.ts'

@@ -1,5 +1,5 @@
 /** The brokers, the balancer, and the Raft quorums of the controllers and of partitions. */
-import { Type } from '@sinclair/typebox'
+import { Type } from 'typebox'
 import { routes } from './route.ts'
 import { int32From, nullableInteger, nullableString, StringOrNull, strict, TopicParams } from './schemas.ts'
 import { DescribedConfig } from './topics.ts'

@@ -1,6 +1,6 @@
 /** /api/groups: groups of all types, their lag, and resets of their offsets. */
 
-import { Type } from '@sinclair/typebox'
+import { Type } from 'typebox'
 import { routes } from './route.ts'
 import {
   adminBodyBytesMax,

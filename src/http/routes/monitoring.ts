@@ -1,5 +1,5 @@
 /** Probes, metrics, and the OpenAPI document. */
-import { Type } from '@sinclair/typebox'
+import { Type } from 'typebox'
 import { routes } from './route.ts'
 
 const Health = Type.Object({ status: Type.String() })

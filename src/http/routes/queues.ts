@@ -1,5 +1,5 @@
 /** The schemas of /api/queues. A job queue consists of a topic, a share group and its dead letters. */
-import { Type } from '@sinclair/typebox'
+import { Type } from 'typebox'
 import { jobCountFields } from './groups.ts'
 import { routes } from './route.ts'
 import {

@@ -1,5 +1,5 @@
 /** Producing, reading, searching and tailing records. */
-import { type Static, type TSchema, Type } from '@sinclair/typebox'
+import { type Static, type TSchema, Type } from 'typebox'
 import { routes } from './route.ts'
 import {
   adminBodyBytesMax,

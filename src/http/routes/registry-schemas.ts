@@ -2,7 +2,7 @@
  * The schemas that the operations of the registry share.
  * @source https://docs.confluent.io/platform/current/schema-registry/develop/api.html
  */
-import { type SchemaOptions, type Static, type TSchema, Type } from '@sinclair/typebox'
+import { type Static, type TSchema, type TSchemaOptions, Type } from 'typebox'
 import type { RouteDeclaration } from './route.ts'
 import { nullableInteger, nullableString, oneOfStrings, pathParameterLengthMax } from './schemas.ts'
 
@@ -28,20 +28,22 @@ export function inRegistry<const Declared extends RouteDeclaration>(declared: De
 }
 
 /** Makes a field optional and nullable, because some clients send null where others send nothing. */
-export const optional = <Schema extends TSchema>(schema: Schema) =>
-  Type.Optional(
+export function optional<Schema extends TSchema>(schema: Schema) {
+  const { type, enum: values } = schema as { type?: string; enum?: readonly string[] }
+  return Type.Optional(
     Type.Unsafe<Static<Schema> | null>({
       ...schema,
-      type: [schema.type, 'null'],
-      ...(schema.enum && { enum: [...schema.enum, null] }),
+      type: [type, 'null'],
+      ...(values && { enum: [...values, null] }),
     }),
   )
+}
 
 export const flag = (description: string) => Type.Boolean({ default: false, description })
 
 const itemsMax = 10_000
 const listOf = <Item extends TSchema>(item: Item) => Type.Array(item, { maxItems: itemsMax })
-const mapOf = <Value extends TSchema>(value: Value, options: SchemaOptions = {}) =>
+const mapOf = <Value extends TSchema>(value: Value, options: TSchemaOptions = {}) =>
   Type.Unsafe<Record<string, Static<Value>>>({
     ...options,
     type: 'object',

@@ -1,5 +1,5 @@
 /** The configs, modes and contexts of the registry. */
-import { Type } from '@sinclair/typebox'
+import { Type } from 'typebox'
 import {
   flag,
   inRegistry,

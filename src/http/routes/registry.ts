@@ -1,5 +1,5 @@
 /** The subjects and schemas of the registry, at the root, where Confluent's clients expect them. */
-import { Type } from '@sinclair/typebox'
+import { Type } from 'typebox'
 import {
   deleted,
   deletionFilter,

@@ -1,5 +1,5 @@
 /** What removes each segment of a topic, when, and what holds it back. */
-import { Type } from '@sinclair/typebox'
+import { Type } from 'typebox'
 import { GroupTypeName } from './groups.ts'
 import { routes } from './route.ts'
 import {

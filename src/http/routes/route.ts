@@ -3,7 +3,7 @@
  * handlers and of the console all come from these declarations. This directory imports only TypeBox, so
  * that code for the browser can use its types.
  */
-import type { Static, TObject, TSchema } from '@sinclair/typebox'
+import type { Static, TObject, TSchema } from 'typebox'
 
 export interface RouteDeclaration {
   /** The operationId, after which generated clients name their method. It never changes. */

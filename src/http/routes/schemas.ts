@@ -1,35 +1,29 @@
 /** The schemas that several operations share. */
-import {
-  type ObjectOptions,
-  type SchemaOptions,
-  type TProperties,
-  type TSchema,
-  Type,
-} from '@sinclair/typebox'
+import { type TObjectOptions, type TProperties, type TSchema, type TSchemaOptions, Type } from 'typebox'
 
 /** An object schema that rejects unknown fields, so that a misspelled one is not ignored. */
-export const strict = <P extends TProperties>(properties: P, options: ObjectOptions = {}) =>
+export const strict = <P extends TProperties>(properties: P, options: TObjectOptions = {}) =>
   Type.Object(properties, { ...options, additionalProperties: false })
 
 /** A string or null, as a list of types, because the serializer compiles a validator for each branch of a union. */
-export const nullableString = (options: SchemaOptions = {}) =>
+export const nullableString = (options: TSchemaOptions = {}) =>
   Type.Unsafe<string | null>({ ...options, type: ['string', 'null'] })
-export const nullableInteger = (options: SchemaOptions = {}) =>
+export const nullableInteger = (options: TSchemaOptions = {}) =>
   Type.Unsafe<number | null>({ ...options, type: ['integer', 'null'] })
-export const nullableNumber = (options: SchemaOptions = {}) =>
+export const nullableNumber = (options: TSchemaOptions = {}) =>
   Type.Unsafe<number | null>({ ...options, type: ['number', 'null'] })
 export const StringOrNull = nullableString()
 
 export const oneOfStrings = <const Value extends string>(
   values: readonly Value[],
-  options: SchemaOptions = {},
+  options: TSchemaOptions = {},
 ) => Type.Unsafe<Value>({ ...options, type: 'string', enum: values })
 
 /** A number that fits Kafka's int32. */
-export const int32From = (minimum: number, options: SchemaOptions = {}) =>
+export const int32From = (minimum: number, options: TSchemaOptions = {}) =>
   Type.Integer({ minimum, maximum: 2 ** 31 - 1, ...options })
 /** An offset or a time that a JavaScript number holds exactly. */
-export const int64From = (minimum: number, options: SchemaOptions = {}) =>
+export const int64From = (minimum: number, options: TSchemaOptions = {}) =>
   Type.Integer({ minimum, maximum: Number.MAX_SAFE_INTEGER, ...options })
 
 export const timeForms =

@@ -1,5 +1,5 @@
 /** SCRAM users, ACLs and quotas. */
-import { type TSchema, Type } from '@sinclair/typebox'
+import { type TSchema, Type } from 'typebox'
 import { routes } from './route.ts'
 import {
   adminBodyBytesMax,
@@ -92,15 +92,13 @@ const QuotaEntity = strict(
 )
 const ByteRate = nullableNumber({ 'x-unit': 'bytes per second', description: 'also a size, such as "10MiB"' })
 const quotasOf = <Value extends TSchema>(value: Value, byteRate = value) =>
-  Type.Partial(
-    strict({
-      producer_byte_rate: byteRate,
-      consumer_byte_rate: byteRate,
-      request_percentage: value,
-      controller_mutation_rate: value,
-      connection_creation_rate: value,
-    }),
-  )
+  strict({
+    producer_byte_rate: Type.Optional(byteRate),
+    consumer_byte_rate: Type.Optional(byteRate),
+    request_percentage: Type.Optional(value),
+    controller_mutation_rate: Type.Optional(value),
+    connection_creation_rate: Type.Optional(value),
+  })
 
 export const securityApi = routes('security', {
   'GET /api/users': {

@@ -1,5 +1,5 @@
 /** /api/session: who the caller is, and signing in and out of the console. */
-import { Type } from '@sinclair/typebox'
+import { Type } from 'typebox'
 import { routes } from './route.ts'
 import { nullableInteger, strict } from './schemas.ts'
 

@@ -1,5 +1,5 @@
 /** /api/stats: sizes, rates and lag of the whole cluster, whichever broker is asked. */
-import { type TSchema, Type } from '@sinclair/typebox'
+import { type TSchema, Type } from 'typebox'
 import { GroupTypeName, groupIdentity, unreportedBrokers } from './groups.ts'
 import { routes } from './route.ts'
 import {

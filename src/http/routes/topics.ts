@@ -1,5 +1,5 @@
 /** /api/topics: topics, their partitions and configs. */
-import { Type } from '@sinclair/typebox'
+import { Type } from 'typebox'
 import { routes } from './route.ts'
 import {
   adminBodyBytesMax,

@@ -104,7 +104,7 @@ function subjectOf(
   const outOfRange = (['exp', 'nbf', 'iat'] as const).find(
     (name) => Math.abs(claims[name] ?? 0) >= secondsMax,
   )
-  if (outOfRange !== undefined) throw invalidToken(`the '${outOfRange}' claim of the token is out of range`)
+  if (outOfRange !== undefined) throw invalidTime(outOfRange)
   const user = claims[subjectClaim]
   if (typeof user !== 'string' || user.trim() === '')
     throw invalidToken(`the token has no '${subjectClaim}' claim`)
@@ -130,6 +130,8 @@ function refuseRepeatedNames(json: string): void {
   })
 }
 
+const invalidTime = (claim: string) => invalidToken(`the '${claim}' claim of the token is not a valid time`)
+
 function isKeyMismatch(error: unknown): boolean {
   return error instanceof errors.JWKSNoMatchingKey || error instanceof errors.JWSSignatureVerificationFailed
 }
@@ -139,6 +141,7 @@ function reject(error: unknown): never {
   if (error instanceof Refused) throw error
   if (error instanceof errors.JWTExpired) throw invalidToken('the token has expired')
   if (error instanceof errors.JWTClaimValidationFailed) {
+    if (error.reason === 'invalid') throw invalidTime(error.claim)
     if (error.claim === 'nbf') throw invalidToken('the token is not valid yet')
     throw invalidToken(
       `the '${error.claim}' claim of the token is ${error.reason === 'missing' ? 'missing' : 'not as expected'}`,

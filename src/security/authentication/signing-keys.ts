@@ -90,8 +90,10 @@ export class SigningKeys {
 
 function keysOf(text: string): JWTVerifyGetKey {
   try {
-    const keySet = JSON.parse(text) as JSONWebKeySet
-    if (keySet.keys.length > 0) return createLocalJWKSet(keySet)
+    const { keys } = JSON.parse(text) as JSONWebKeySet
+    // Some providers list the operations of the whole key pair, and WebCrypto refuses a public key that may sign.
+    for (const key of keys) if (key.key_ops?.includes('verify')) key.key_ops = ['verify']
+    if (keys.length > 0) return createLocalJWKSet({ keys })
   } catch {
     // Drop the parser's message: it quotes the document, which may be a private key that was named by mistake.
   }

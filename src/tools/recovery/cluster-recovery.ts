@@ -2,7 +2,7 @@
  * The recovery of a cluster in the data directories of one machine. Its input is stored in each directory before
  * anything changes, and no broker starts while that file exists, so an interrupted recovery can only be completed.
  */
-import { Value } from '@sinclair/typebox/value'
+import { Value } from 'typebox/value'
 import { fencedName, recoveryPlanName } from '../../broker/storage/fence.ts'
 import { DataFolderRefused } from '../../broker/storage/identity.ts'
 import { readWholeFile, replaceWholeFile } from '../../log/files/whole-file.ts'

@@ -1,6 +1,6 @@
 /** An inspection lists what a surviving broker holds. It is all that a recovery plan needs, and is sent as a file. */
-import { type Static, Type } from '@sinclair/typebox'
-import { Value } from '@sinclair/typebox/value'
+import { type Static, Type } from 'typebox'
+import { Value } from 'typebox/value'
 import { Faulted } from '../../base/errors.ts'
 import { clusterLogName } from '../../broker/partitions/internal-topics.ts'
 import { parseDirectory } from '../../broker/partitions/partition-table.ts'
@@ -100,9 +100,9 @@ export async function inspect(broker: StoppedBroker): Promise<Inspection> {
 /** @param source names the file in an error @throws DataFolderRefused */
 export function checkInspection(value: unknown, source: string): Inspection {
   if (Value.Check(inspectionSchema, value)) return value
-  const { path = '', message = '' } = Value.Errors(inspectionSchema, value).First() ?? {}
+  const { instancePath: path = '', message = '' } = Value.Errors(inspectionSchema, value)[0] ?? {}
   throw new DataFolderRefused(
-    `${source} was not written by \`lograft cluster recover --export\` of this release: at '${path || '/'}', ${message.toLowerCase()}`,
+    `${source} was not written by \`lograft cluster recover --export\` of this release: at '${path || '/'}', ${message}`,
   )
 }
 

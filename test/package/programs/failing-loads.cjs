@@ -4,7 +4,7 @@ const Module = require('node:module')
 const attempted = new Set()
 const load = Module.prototype.require
 Module.prototype.require = function (name) {
-  if (/fastify|typebox/.test(name) && this.filename.endsWith('start-script.js') && !attempted.has(name)) {
+  if (name.includes('fastify') && this.filename.endsWith('start-script.js') && !attempted.has(name)) {
     attempted.add(name)
     throw new Error(`EMFILE: ${name}`)
   }

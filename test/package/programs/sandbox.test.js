@@ -1,7 +1,9 @@
 // Under jest, what Node's own modules create is no instance of the global Error, RangeError or Promise.
-const { globSync, mkdtempSync, readFileSync } = require('node:fs')
+const { generateKeyPairSync, sign } = require('node:crypto')
+const { globSync, mkdtempSync, readFileSync, writeFileSync } = require('node:fs')
 const { readFile } = require('node:fs/promises')
 const { createRequire } = require('node:module')
+const { pathToFileURL } = require('node:url')
 const { promisify } = require('node:util')
 const { gunzip, gzip } = require('node:zlib')
 const { startCluster } = require('lograft')
@@ -94,6 +96,33 @@ test('the console is served', async () => {
   expect(await response.text()).toBe(await readFile(page, 'utf8'))
 })
 
+test('a token is verified, although jose is only an ES module', async () => {
+  const { publicKey, privateKey } = generateKeyPairSync('ed25519')
+  writeFileSync('keys.json', JSON.stringify({ keys: [publicKey.export({ format: 'jwk' })] }))
+  const signed = [{ alg: 'EdDSA' }, { iss: 'us', sub: 'eve', exp: Math.floor(Date.now() / 1000) + 3600 }]
+    .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
+    .join('.')
+  const token = `${signed}.${sign(null, Buffer.from(signed), privateKey).toString('base64url')}`
+  const secured = await startCluster({
+    settings: {
+      'listener.security.protocol.map': 'PLAINTEXT:SASL_PLAINTEXT',
+      'sasl.enabled.mechanisms': 'OAUTHBEARER',
+      'sasl.oauthbearer.expected.issuer': 'us',
+      'sasl.oauthbearer.jwks.endpoint.url': pathToFileURL('keys.json').href,
+    },
+  })
+  const user = new Client({
+    bootstrap: secured.bootstrap,
+    sasl: { mechanism: 'OAUTHBEARER', token: () => token },
+  })
+  try {
+    expect(await user.admin().listTopics()).toEqual([])
+  } finally {
+    await user.close()
+    await secured.stop()
+  }
+})
+
 /** These are only ES modules. The command line runs in a process of its own, so jest never has to load them. */
 const commandLineDependencies = ['commander', 'cross-spawn']
 
@@ -111,5 +140,5 @@ test('every entry point and every other dependency loads', () => {
   // Bundled dependencies are below lograft, where the application does not find them.
   const requireAsLograft = createRequire(require.resolve('lograft/package.json'))
   for (const name of Object.keys(dependencies))
-    if (!commandLineDependencies.includes(name)) expect(requireAsLograft(name)).toBeDefined()
+    if (![...commandLineDependencies, 'jose'].includes(name)) expect(requireAsLograft(name)).toBeDefined()
 })

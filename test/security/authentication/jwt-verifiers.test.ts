@@ -75,12 +75,21 @@ t.test('the claims of a token are checked', async (t) => {
     t.equal(await verify(first.sign({ ...claims, ...change })), expected, JSON.stringify(change))
 })
 
-t.test('keys that WebCrypto refuses verify tokens too', async (t) => {
+t.test('the algorithm and the operations of a key decide whether it verifies', async (t) => {
   const ec = (namedCurve: string) => generateKeyPairSync('ec', { namedCurve })
-  for (const [alg, digest, { publicKey, privateKey }, members] of [
-    ['ES256K', 'sha256', ec('secp256k1'), {}],
-    ['EdDSA', null, generateKeyPairSync('ed448'), {}],
-    ['ES256', 'sha256', ec('P-256'), { key_ops: ['sign', 'verify'] }],
+  const noKey = 'the token is not signed by any key of the key set'
+  for (const [alg, digest, { publicKey, privateKey }, members, expected] of [
+    ['EdDSA', null, generateKeyPairSync('ed25519'), {}, 'User:eve'],
+    ['ES256', 'sha256', ec('P-256'), { key_ops: ['sign', 'verify'] }, 'User:eve'],
+    ['ES256', 'sha256', ec('P-256'), { key_ops: ['deriveKey'] }, noKey],
+    [
+      'ES256K',
+      'sha256',
+      ec('secp256k1'),
+      {},
+      'the token is not a JWT, or its algorithm or key is not accepted',
+    ],
+    ['EdDSA', null, generateKeyPairSync('ed448'), {}, noKey],
   ] as const) {
     const jwk = { ...publicKey.export({ format: 'jwk' }), ...members }
     const { verify } = await start({}, keySetOf({ jwk }))
@@ -88,7 +97,7 @@ t.test('keys that WebCrypto refuses verify tokens too', async (t) => {
       .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
       .join('.')
     const signature = sign(digest, Buffer.from(signed), { key: privateKey, dsaEncoding: 'ieee-p1363' })
-    t.equal(await verify(`${signed}.${signature.toString('base64url')}`), 'User:eve', alg)
+    t.equal(await verify(`${signed}.${signature.toString('base64url')}`), expected, alg)
   }
 })
 
@@ -121,9 +130,9 @@ t.test('times must be in range, and no name may be repeated', async (t) => {
   const { verify } = await start()
   const exp = `"exp":${claims.exp}`
   const cases: [string, RegExp][] = [
-    ['"exp":1e400', /'exp' claim of the token is out of range/],
-    ['"exp":9223372036854775807', /'exp' claim of the token is out of range/],
-    [`${exp},"nbf":-1e400`, /'nbf' claim of the token is out of range/],
+    ['"exp":1e400', /'exp' claim of the token is not a valid time/],
+    ['"exp":9223372036854775807', /'exp' claim of the token is not a valid time/],
+    [`${exp},"nbf":-1e400`, /'nbf' claim of the token is not a valid time/],
     [`"exp":1,${exp}`, /repeats/],
     [`${exp},"s\\u0075b":"admin"`, /repeats/],
     [`${exp},"roles":{"a":1,"a":2}`, /repeats/],

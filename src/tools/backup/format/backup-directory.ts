@@ -9,7 +9,7 @@
  *
  * A file is durable before another one refers to it, and is removed only when none does.
  */
-import type { Static, TSchema } from '@sinclair/typebox'
+import type { Static, TSchema } from 'typebox'
 import { sizeOf } from '../../../base/bytes.ts'
 import { syncParents } from '../../../io/directories.ts'
 import { dirname } from '../../../io/paths.ts'

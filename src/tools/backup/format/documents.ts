@@ -2,8 +2,8 @@
  * The JSON files of a backup directory. Each is `{ "version": N, "sha256": CHECKSUM OF THE CONTENT, "content": ... }`.
  */
 import { createHash } from 'node:crypto'
-import { type Static, type TSchema, Type } from '@sinclair/typebox'
-import { Value } from '@sinclair/typebox/value'
+import { type Static, type TSchema, Type } from 'typebox'
+import { Value } from 'typebox/value'
 import { decodeText } from '../../../io/text-encoding.ts'
 import type { RemoteRange } from '../../../log/state/manifest.ts'
 import { BackupDamaged, BackupFailed } from './errors.ts'

@@ -2,8 +2,8 @@
  * Restores a backup into the data directory of the first broker of a new cluster. The plan is stored before anything
  * else, and no broker starts while that file exists, so an interrupted restore can only be completed.
  */
-import { type Static, Type } from '@sinclair/typebox'
-import { Value } from '@sinclair/typebox/value'
+import { type Static, Type } from 'typebox'
+import { Value } from 'typebox/value'
 import { uuidOf } from '../../../base/uuid.ts'
 import { clusterLogName, groupsTopicName } from '../../../broker/partitions/internal-topics.ts'
 import { keyOf } from '../../../broker/partitions/partition-table.ts'
