@@ -52,14 +52,14 @@ t.test('the examples in docs/client.md', async (t) => {
     const local = code
       .replaceAll('127.0.0.1:9092', broker.bootstrap)
       .replaceAll('http://127.0.0.1:8081', registry.url)
-    // Plain JavaScript runs as it stands, so its syntax must be that of Node.
+    // Each example runs as it stands, so its syntax must be that of Node.
     writeFileSync(join(directory, file), local)
     // Also write a TypeScript copy, so that the compiler checks the types of a JavaScript example too.
     writeFileSync(join(directory, file.replace('.mjs', '.mts')), local)
   }
   const compilerOptions = {
     rootDir: '.',
-    outDir: 'out',
+    noEmit: true,
     composite: false,
     tsBuildInfoFile: null,
     declaration: false,
@@ -80,8 +80,7 @@ t.test('the examples in docs/client.md', async (t) => {
     'every example has an expected output',
   )
   for (const { file } of examples) {
-    const runnable = file.endsWith('.mts') ? join('out', file.replace('.mts', '.mjs')) : file
-    const ended = await run(process.execPath, [join(directory, runnable)], {
+    const ended = await run(process.execPath, [join(directory, file)], {
       env: environment(),
       timeout: 30_000,
     }).catch((failed: { stdout: string; stderr: string }) => failed)

@@ -1,4 +1,4 @@
-/** Compiles the programs of a page, for a test cluster instead of the default ports. */
+/** Prepares the programs of a page for a test cluster instead of the default ports. */
 
 import { execFile } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -11,6 +11,7 @@ import { built } from '../support/build.ts'
 
 const compilerOptions = {
   strict: true,
+  noEmit: true,
   module: 'nodenext',
   target: 'es2022',
   lib: ['esnext'],
@@ -22,7 +23,7 @@ const compilerOptions = {
   },
 }
 
-/** Asserts that the programs compile in strict TypeScript, and returns the path of each compiled module. */
+/** Asserts that the programs compile in strict TypeScript, and returns their paths. Node runs them as they are, as the pages say. */
 export async function compilePrograms(
   t: Test,
   cluster: Cluster,
@@ -41,5 +42,5 @@ export async function compilePrograms(
     (failed: { stdout: string }) => failed,
   )
   t.equal(compiled.stdout, '')
-  return programs.map((_, i) => join(directory, `${i}.mjs`))
+  return programs.map((_, i) => join(directory, `${i}.mts`))
 }
