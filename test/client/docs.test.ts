@@ -7,12 +7,12 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import t from 'tap'
+import { declarationPaths } from '../docs/page-programs.ts'
 import { lograftFor, runPage } from '../docs/page-shell.ts'
 import { built } from '../support/build.ts'
 import { startBroker } from '../support/process-cluster.ts'
 import { environment } from '../support/processes.ts'
 import { until } from '../support/until.ts'
-import { entryPointsOf } from '../upgrade/programs/declarations.ts'
 import { blocksOf } from './pages.ts'
 import { RegistryServer } from './schema-registry-server.ts'
 
@@ -64,9 +64,7 @@ t.test('the examples in docs/client.md', async (t) => {
     tsBuildInfoFile: null,
     declaration: false,
     emitDeclarationOnly: false,
-    rewriteRelativeImportExtensions: true,
-    // The declarations that package.json names exist only after packing.
-    paths: Object.fromEntries(Object.entries(entryPointsOf(root)).map(([name, file]) => [name, [file]])),
+    paths: declarationPaths,
   }
   const config = { extends: '../../tsconfig.json', compilerOptions, include: ['*.mts'] }
   writeFileSync(join(directory, 'tsconfig.json'), JSON.stringify(config))

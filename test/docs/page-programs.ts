@@ -2,12 +2,22 @@
 
 import { execFile } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, posix } from 'node:path'
 import { promisify } from 'node:util'
 import type { Test } from 'tap'
+import { manifestOf } from '../../scripts/packages.ts'
 import type { Cluster } from '../../src/testkit/embedded/embedded.ts'
 import { root } from '../runner/tiers.ts'
 import { built } from '../support/build.ts'
+
+/** Leads from each entry point to what `tsc -b` has declared. The declarations that package.json names exist only after packing. */
+export const declarationPaths = Object.fromEntries(
+  Object.entries(manifestOf(root).exports).flatMap(([path, entry]) =>
+    typeof entry === 'string'
+      ? []
+      : [[posix.join('lograft', path), [join(root, entry.types.default.replace('commonjs/', ''))]]],
+  ),
+)
 
 const compilerOptions = {
   strict: true,
@@ -17,10 +27,7 @@ const compilerOptions = {
   lib: ['esnext'],
   types: ['node'],
   skipLibCheck: true,
-  paths: {
-    'lograft/client': ['../client/client.d.ts'],
-    'lograft/client/avro': ['../client/avro/avro.d.ts'],
-  },
+  paths: declarationPaths,
 }
 
 /** Asserts that the programs compile in strict TypeScript, and returns their paths. Node runs them as they are, as the pages say. */
