@@ -185,6 +185,7 @@ export {
 } from './share/record-lock.ts'
 export type { ShareConsumer } from './share/share-consumer.ts'
 export type { ShareConsumerOptions } from './share/share-settings.ts'
+export type { KeyOptions } from './snapshots/key-placement.ts'
 export type { RetiredSnapshots } from './snapshots/retire.ts'
 export type { SnapshotName } from './snapshots/series.ts'
 export type { RestoredSnapshot, Snapshot, SnapshotGap } from './snapshots/snapshot.ts'

@@ -18,6 +18,7 @@ import type { Cluster } from '../connection/cluster.ts'
 import { partitionsOf } from '../connection/metadata.ts'
 import { commitOffsets, committedOffsets, outsideGroup } from '../consumer/group-offsets.ts'
 import { listOffsets } from '../partitions/list-offsets.ts'
+import { checkUsesOffsets } from '../snapshots/stateful-groups.ts'
 import { describeTopics } from './admin-topics.ts'
 import {
   checkGroupType,
@@ -49,7 +50,9 @@ function offsetsOf(
   groupId: string,
   type: GroupType | undefined,
   requireStable = true,
-): Promise<(TopicPartition & { readonly offset: number; readonly lag?: number })[]> {
+): Promise<
+  (TopicPartition & { readonly offset: number; readonly lag?: number; readonly metadata?: string | null })[]
+> {
   return type === 'share'
     ? startOffsets(cluster, groupId)
     : committedOffsets(cluster, groupId, null, requireStable)
@@ -123,7 +126,7 @@ export interface ResetOptions {
  * Changes the offsets of `partitions`, of all partitions of `topics`, or by default of all partitions with an offset.
  * The group must have no members. An offset outside the log is replaced by the nearest one inside it.
  * @param revise may change or refuse the planned resets before they are committed
- * @throws KafkaError NON_EMPTY_GROUP
+ * @throws KafkaError NON_EMPTY_GROUP; POLICY_VIOLATION for a group that continues from snapshots
  */
 export async function resetOffsets(
   cluster: Cluster,
@@ -134,10 +137,11 @@ export async function resetOffsets(
   checkOptions('resetOffsets', options, ['to', 'topics', 'partitions', 'dryRun', 'type'])
   if (options.type !== undefined) checkGroupType(options.type)
   const group = await unless('GROUP_ID_NOT_FOUND', describeGroup(cluster, groupId))
-  if (group !== null) checkResettable(group, options.type)
+  if (group !== null) checkType(group, options.type)
+  const isIdle = group === null || group.state === 'Empty'
   const type = group?.type ?? options.type
   // A group that does not exist yet can get its first offsets this way.
-  const present = group === null && type === 'share' ? [] : await offsetsOf(cluster, groupId, type)
+  const present = group === null && type === 'share' ? [] : await offsetsOf(cluster, groupId, type, isIdle)
   const offsets = new Map(present.map((row) => [partitionName(row), row.offset]))
   const partitions = distinctPartitions(
     options.partitions ?? (await partitionsToReset(cluster, present, options.topics)),
@@ -146,6 +150,10 @@ export async function resetOffsets(
     partition,
     from: offsets.get(partitionName({ topic, partition })) ?? -1,
   }))
+  // This comes first, so that nobody stops a service for a reset that is then refused.
+  if (type !== 'share')
+    await checkUsesOffsets(cluster, groupId, [...groupByTopic(partitions).keys()], present)
+  if (!isIdle) throw notEmpty(group)
   const find = async (at: Position): Promise<number[]> => {
     const found = await listOffsets(
       cluster,
@@ -182,12 +190,14 @@ function shifted(row: Omit<OffsetReset, 'to'>, shiftBy: number): number {
   return row.from + shiftBy
 }
 
-function checkResettable({ groupId, type, state, members }: GroupDescription, expected = type): void {
+function checkType({ groupId, type }: GroupDescription, expected = type): void {
   if ((type === 'share') !== (expected === 'share'))
     throw new InvalidArgument(`group ${groupId} is a ${type} group, not a ${expected} group`)
-  if (state === 'Empty') return
+}
+
+function notEmpty({ groupId, state, members }: GroupDescription): KafkaError {
   const detail = `the group is in state ${state} with ${members.length} ${members.length === 1 ? 'member' : 'members'}`
-  throw new BrokerRefused('NON_EMPTY_GROUP', `group ${groupId}`, detail)
+  return new BrokerRefused('NON_EMPTY_GROUP', `group ${groupId}`, detail)
 }
 
 async function partitionsToReset(

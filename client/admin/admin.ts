@@ -369,7 +369,8 @@ export class Admin {
 
   /**
    * Moves the offsets of a group without members; `to` is a position or `{ shiftBy }`. A share group gets all records
-   * from there again, and is created with `type: 'share'` if it is missing.
+   * from there again, and is created with `type: 'share'` if it is missing. A group of `snapshots.consumer` is refused
+   * with POLICY_VIOLATION, because it ignores its offsets.
    */
   resetOffsets(groupId: string, options: groups.ResetOptions): Promise<groups.OffsetReset[]> {
     return this.#run('resetOffsets', async (cluster) =>

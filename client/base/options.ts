@@ -98,3 +98,9 @@ export function checkBoolean(name: string, value: unknown): void {
   if (typeof value !== 'boolean')
     throw new InvalidArgument(`${name} must be true or false, not ${describeValue(value)}`)
 }
+
+/** @throws InvalidArgument */
+export function checkFunction<F>(name: string, value: F | undefined): F {
+  if (typeof value === 'function') return value
+  throw new InvalidArgument(`${name} must be a function, not ${describeValue(value)}`)
+}

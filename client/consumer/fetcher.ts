@@ -223,9 +223,10 @@ export class Fetcher {
     try {
       const result = await this.#request(nodeId, readers, followed, limits)
       if (result === null) return
-      const { extension } = this.#settings
-      const partitions =
-        extension === undefined ? result.partitions : await this.#extend(extension, nodeId, result)
+      const { extension, restored } = this.#settings
+      let partitions: Iterable<readonly [PartitionReader, PartitionFetchResponse]> = result.partitions
+      if (extension !== undefined) partitions = await this.#extend(extension, nodeId, result)
+      else if (restored !== undefined) partitions = await this.#confirm(result)
       for (const [reader, partition] of partitions) {
         const hint = { ...partition.currentLeader, endpoints: result.nodeEndpoints }
         const isLeaderKnown =
@@ -265,6 +266,17 @@ export class Fetcher {
     return received
       .filter(({ reader, version }) => reader.version === version)
       .map(({ reader, response }) => [reader, response] as const)
+  }
+
+  /** Waits for the guards of the fetched records. Leaves out partitions that have moved on meanwhile. */
+  async #confirm({ partitions }: FetchResult) {
+    const received = [...partitions]
+    const versions = received.map(([reader]) => reader.version)
+    const guards = received.map(([reader, { records }]) =>
+      records[0]?.length ? reader.restored?.guard : null,
+    )
+    await mapConcurrently([...new Set(guards)], async (guard) => await guard?.confirm?.(this.#cluster))
+    return received.filter(([reader], i) => reader.version === versions[i])
   }
 
   /** Returns null when no partition can be fetched at present. */

@@ -319,8 +319,10 @@ export class OffsetCommitter {
   }
 
   #checkpoint(reader: PartitionReader, offset: number, leaderEpoch: number): Checkpoint {
-    const { topic, partition, topicId } = reader
-    return this.#history.checkpoint({ topic, partition, offset, leaderEpoch }, reader, topicId)
+    const { topic, partition, topicId, restored } = reader
+    const metadata = restored?.commitMetadata
+    const target = { topic, partition, offset, leaderEpoch, ...(metadata !== undefined && { metadata }) }
+    return this.#history.checkpoint(target, reader, topicId)
   }
 
   #processed(): Checkpoint[] {

@@ -437,8 +437,8 @@ export class PartitionReader {
   #decode(chunk: Chunk): ConsumerRecord[] {
     const at = chunk.batches[chunk.next] ?? 0
     const records = this.#isVisible(chunk, at) ? this.#readRecords(chunk.bytes, at) : []
-    this.#advance(chunk)
     const { topic, partition, delivered } = this
+    const guard = this.restored?.guard
     const state = this.managed?.value
     const wanted: ConsumerRecord[] = []
     // The batch may begin before the position.
@@ -448,8 +448,9 @@ export class PartitionReader {
       named.topic = topic
       named.partition = partition
       if (state !== undefined) named.state = state
-      wanted.push(named)
+      if (guard?.accepts?.(named) !== false) wanted.push(named)
     }
+    this.#advance(chunk)
     return wanted
   }
 

@@ -3,10 +3,22 @@ import { recoveryGapOffsets } from '../../src/protocol/snapshot-format.ts'
 import * as batch from '../../src/records/batch.ts'
 import { NoOffset } from '../base/errors.ts'
 import type { TopicPartition } from '../base/partition.ts'
+import type { ConsumerRecord } from '../base/record.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { ManagedState, StateHost, StateReader } from './managed-state.ts'
 
+/** Keeps records from a state that they would make wrong. The partitions of a topic share one. */
+export interface RecordGuard {
+  /** Makes one attempt to confirm that the records which were just fetched may be delivered. @throws KafkaError */
+  confirm?(cluster: Cluster): Promise<void>
+  /** Returns false for a record that is left out. @throws KafkaError */
+  accepts?(record: ConsumerRecord): boolean
+}
+
 export interface RestoredState {
+  readonly guard?: RecordGuard | undefined
+  /** The metadata of the offsets that the consumer commits by itself. */
+  readonly commitMetadata?: string
   /** The topic to which the state belongs. */
   readonly topicId: string
   /** Whether records that compaction has removed are an error. */

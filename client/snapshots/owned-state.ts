@@ -14,7 +14,9 @@ import type { SnapshotContent } from './content-chunks.ts'
 
 /** Where the states of one partition come from, and where they go. */
 export interface StateStore {
-  load(cluster: Cluster): Promise<{ readonly value: object; readonly offset: number }>
+  load(
+    cluster: Cluster,
+  ): Promise<{ readonly value: object; readonly offset: number; readonly isMigrated: boolean }>
   /** Absent without a group. */
   readonly saving: StateSaving | undefined
 }
@@ -23,6 +25,8 @@ export interface StateSaving {
   readonly intervalMs: number
   serialize(value: object): SnapshotContent | Promise<SnapshotContent>
   store(offset: number, content: SnapshotContent, signal: AbortSignal): Promise<unknown>
+  /** Rejects if a record that the state has got may belong in another one. */
+  confirm(cluster: Cluster): Promise<void>
 }
 
 type Phase =
@@ -80,8 +84,9 @@ export class OwnedState implements ManagedState {
     const { scope } = this.#cluster
     this.#phase = { name: 'absent' }
     try {
-      const { value, offset } = await scope.race(this.#store.load(this.#cluster))
-      this.#phase = { name: 'current', value, savedOffset: offset }
+      const { value, offset, isMigrated } = await scope.race(this.#store.load(this.#cluster))
+      // A converted state is saved even without new records, because the earlier version holds the log until then.
+      this.#phase = { name: 'current', value, savedOffset: isMigrated ? -1 : offset }
       return offset
     } catch (error) {
       // Nobody reads a released partition, and its error must not stop the others.
@@ -136,6 +141,8 @@ export class OwnedState implements ManagedState {
     this.#isPaused = true
     try {
       for (let ms = 1; this.#isBusy(); ms = Math.min(2 * ms, finishCheckMsMax)) await scope.sleep(ms)
+      // The broker that has confirmed the last records may not have heard of added partitions yet.
+      await saving.confirm(this.#cluster)
       const offset = reader.processed
       // A record that was delivered and not processed has been abandoned, perhaps after it had changed the state.
       if (this.#phase !== phase || offset !== reader.delivered || reader.isLost || scope.isCancelled) return

@@ -4,10 +4,11 @@ import { KafkaError, NoOffset } from '../base/errors.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { RestoredState } from '../consumer/restored-state.ts'
-import { describeSeries, snapshotsIn } from './series.ts'
+import { describeSeries, type StoredSeries, snapshotsIn } from './series.ts'
 import { type RestoredSnapshot, toSnapshot } from './snapshot.ts'
 import { findSnapshottedTopic } from './snapshotted-topic.ts'
 import { findSnapshots, logStartOf, readContent, type StoredSnapshot } from './stored-snapshots.ts'
+import { describeLateRollback, predecessorOf, usableSnapshots } from './versions.ts'
 
 /** The snapshots and records from which a state is built. */
 export interface StateSource extends TopicPartition {
@@ -19,20 +20,23 @@ export interface StateSource extends TopicPartition {
 }
 
 type Restore<R> = (snapshot: RestoredSnapshot) => R | Promise<R>
+type Migrate<R> = (snapshot: RestoredSnapshot, version: number) => R | Promise<R>
 
 /** How many snapshots in a row may be replaced while they are read, before the error reaches the caller. */
 const replacementsMax = 10
 
 /**
  * Passes the newest snapshot to `restore`, and another one if that is replaced meanwhile. Resolves with null if the
- * state begins at offset 0.
+ * state begins at offset 0. A version without a usable snapshot passes that of its predecessor to `migrate`. Unlike a
+ * table, it prefers that to a replay, which would repeat the effects of the application's handler.
  * @throws NoOffset
  */
 export async function restoreNewest<R>(
   cluster: Cluster,
   source: StateSource,
   restore: Restore<R>,
-): Promise<{ readonly offset: number; readonly result: R } | null> {
+  migrate?: Migrate<R>,
+): Promise<{ readonly offset: number; readonly result: R; readonly isMigrated: boolean } | null> {
   const { partition, series } = source
   for (let attempt = 1; ; attempt++) {
     const topic = await findSnapshottedTopic(cluster, source)
@@ -40,22 +44,32 @@ export async function restoreNewest<R>(
       throw new NoOffset(`topic ${topic.name} was deleted and created again`, 'restore the state again')
     // The log start is read first, because it advances only after the snapshot that covers it exists.
     const logStart = await logStartOf(cluster, source)
-    const stored =
-      series === null
-        ? await findSnapshots(cluster, topic, [partition])
-        : snapshotsIn((await describeSeries(cluster, topic, partition)).series, series)
-    const snapshot = stored.at(-1)
-    if ((snapshot?.offset ?? 0) < logStart) throw recordsDeleted(source, snapshot, logStart)
+    const all = series === null ? [] : (await describeSeries(cluster, topic, partition)).series
+    const own = (
+      series === null ? await findSnapshots(cluster, topic, [partition]) : snapshotsIn(all, series)
+    ).at(-1)
+    const earlier = series === null || own?.hasTail ? undefined : earlierSnapshot(all, series)
+    const isMigrated = migrate !== undefined && earlier !== undefined
+    const snapshot = isMigrated ? earlier : own
+    if ((snapshot?.offset ?? 0) < logStart) throw recordsDeleted(source, all, own, logStart)
     if (snapshot === undefined) return null
     const { offset } = snapshot
     const isLast = attempt === replacementsMax
     try {
-      const result = await apply(cluster, snapshot, restore)
-      if (isLast || !(await isTrimmed(cluster, source, offset))) return { offset, result }
+      const result = await apply(
+        cluster,
+        snapshot,
+        isMigrated ? (one) => migrate(one, earlier.version) : restore,
+      )
+      if (isLast || !(await isTrimmed(cluster, source, offset))) return { offset, result, isMigrated }
     } catch (error) {
       if (isLast || !(error instanceof KafkaError && error.code === 'SNAPSHOT_NOT_FOUND')) throw error
     }
   }
+}
+
+function earlierSnapshot(all: readonly StoredSeries[], { name, version }: SeriesId) {
+  return usableSnapshots(predecessorOf(all, { name, version: version - 1 })).at(-1)
 }
 
 export async function isTrimmed(
@@ -87,14 +101,26 @@ async function apply<R>(cluster: Cluster, snapshot: StoredSnapshot, restore: Res
   throw failures[0]
 }
 
-function recordsDeleted(source: StateSource, newest: StoredSnapshot | undefined, logStart: number): NoOffset {
+function recordsDeleted(
+  source: StateSource,
+  all: readonly StoredSeries[],
+  newest: StoredSnapshot | undefined,
+  logStart: number,
+): NoOffset {
+  const { series } = source
   const name = partitionName(source)
-  const named = source.series === null ? '' : ` named ${seriesLabel(source.series)}`
-  return new NoOffset(
+  const named = series === null ? '' : ` named ${seriesLabel(series)}`
+  const why =
     newest === undefined
       ? `the records of ${name} below offset ${logStart} were deleted, and no snapshot${named} contains them`
-      : `the records of ${name} from offset ${newest.offset} on were deleted`,
-    `save a snapshot${named} at offset ${logStart} or later, for example from a copy (lograft snapshot save)`,
+      : `the records of ${name} from offset ${newest.offset} on were deleted`
+  const earlier = series && earlierSnapshot(all, series)
+  const remedy = earlier
+    ? `Convert the snapshot of version ${earlier.version} with the option migrate of a consumer with states`
+    : series && describeLateRollback(all, series)
+  return new NoOffset(
+    remedy === null ? why : `${why}. ${remedy}`,
+    `${remedy === null ? '' : 'or '}save a snapshot${named} at offset ${logStart} or later, for example from a copy (lograft snapshot save)`,
   )
 }
 

@@ -27,9 +27,11 @@ import { checkPartition, partitionName, type TopicPartition, toTopicPartition } 
 import type { Cluster } from '../connection/cluster.ts'
 import { Consumer } from '../consumer/consumer.ts'
 import type { ConsumerOptions } from '../consumer/consumer-settings.ts'
+import type { RecordGuard } from '../consumer/restored-state.ts'
 import { listOffsets } from '../partitions/list-offsets.ts'
 import { createProducer, Producer } from '../producer/producer.ts'
 import { readChunks, type SnapshotContent } from './content-chunks.ts'
+import { checkKeyOptions, guardKeys } from './key-placement.ts'
 import { holdLog } from './log-hold.ts'
 import { ApplicationState, type StateSource } from './partition-state.ts'
 import {
@@ -120,6 +122,18 @@ export interface SnapshotConsumerOptions extends Omit<SnapshotReadOptions, 'grou
 export interface StatefulConsumerOptions<S extends object>
   extends Omit<SnapshotReadOptions, 'retryDelayMs' | 'deadLetter' | 'onFailure'>,
     StateOptions<S> {}
+
+/** Each of these asks for a consumer that owns its states. */
+const stateOptionNames = [
+  'initial',
+  'groupId',
+  'save',
+  'saveIntervalMs',
+  'migrate',
+  'keyed',
+  'partitionOf',
+  'skip',
+] as const
 
 /** Memory for the chunks that are not acknowledged yet. */
 const bufferBytesMax = 8 * 1024 * 1024
@@ -265,6 +279,7 @@ export class Snapshots {
    * state: the call restores the partitions that exist now, and the loop fails if one of them needs a second restore.
    * @throws NoOffset when records are gone that no snapshot contains. So does the loop, also when the topic is
    *   created again
+   * @throws KafkaError INVALID_PARTITIONS with `initial`, when partitions were added. So does the loop
    */
   consumer<S extends object>(options: StatefulConsumerOptions<S>): Promise<StatefulConsumer<S>>
   consumer(options: SnapshotConsumerOptions): Promise<Consumer>
@@ -287,17 +302,35 @@ export class Snapshots {
     const sourceOf = ({ topic, partition }: TopicPartition): StateSource => {
       return { topic, partition, topicId: topicIds.get(topic) ?? '', series, allowCompacted, allowUnheld }
     }
-    const { initial, groupId, save, saveIntervalMs } = options
-    const consumer = [initial, groupId, save, saveIntervalMs].some((option) => option !== undefined)
-      ? new StatefulConsumer(
-          this.#cluster,
-          { ...(others as StatefulConsumerOptions<object>), offsetReset: 'none' },
-          { sourceOf, save: (snapshot, signal) => this.save(snapshot, { signal }) },
-        )
+    const consumer = stateOptionNames.some((option) => options[option] !== undefined)
+      ? await this.#keepStates(topicIds.keys(), sourceOf, others as StatefulConsumerOptions<object>)
       : await this.#restoreAll(partitions.map(sourceOf), others as SnapshotConsumerOptions)
     for (const [key, used] of this.#consumers) if (!used.consumer.isReading) this.#consumers.delete(key)
     for (const one of partitions) this.#consumers.set(partitionName(one), { consumer, topicId: one.topicId })
     return consumer
+  }
+
+  async #keepStates(
+    topics: Iterable<string>,
+    sourceOf: (partition: TopicPartition) => StateSource,
+    options: StatefulConsumerOptions<object>,
+  ): Promise<Consumer> {
+    checkKeyOptions(options)
+    const guards = new Map<string, RecordGuard>()
+    for (const topic of topics) {
+      const found = await findSnapshottedTopic(this.#cluster, { topic, partition: 0 })
+      guards.set(topic, await guardKeys(this.#cluster, found, options))
+    }
+    const { keyed: _keyed, partitionOf: _partitionOf, skip: _skip, ...others } = options
+    return new StatefulConsumer(
+      this.#cluster,
+      { ...others, offsetReset: 'none' },
+      {
+        sourceOf,
+        guardOf: (topic) => guards.get(topic),
+        save: (snapshot, signal) => this.save(snapshot, { signal }),
+      },
+    )
   }
 
   async #restoreAll(

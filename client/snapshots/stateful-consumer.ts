@@ -1,24 +1,26 @@
 /** A snapshot consumer that owns the state of each of its partitions. */
 import { InvalidArgument } from '../base/errors.ts'
-import { checkTypes } from '../base/options.ts'
+import { checkFunction, checkTypes } from '../base/options.ts'
 import { partitionName, type TopicPartition, toTopicPartition } from '../base/partition.ts'
 import type { ConsumerRecord } from '../base/record.ts'
 import { checkMinimum } from '../base/settings.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { Consumer, type ConsumerBatch } from '../consumer/consumer.ts'
 import type { ConsumerOptions } from '../consumer/consumer-settings.ts'
-import type { RestoredState } from '../consumer/restored-state.ts'
+import type { RecordGuard, RestoredState } from '../consumer/restored-state.ts'
 import type { DeliveredRecord, Handler } from '../handlers/handler.ts'
 import { createProducer } from '../producer/producer.ts'
 import type { SnapshotContent } from './content-chunks.ts'
+import type { KeyOptions } from './key-placement.ts'
 import { holdLog } from './log-hold.ts'
 import { newStateCheck, OwnedState, type StateStore } from './owned-state.ts'
 import { isTrimmed, restoreNewest, type StateSource } from './partition-state.ts'
 import type { SnapshotName } from './series.ts'
 import type { RestoredSnapshot } from './snapshot.ts'
+import { commitMetadataOf } from './stateful-groups.ts'
 
 /** How a snapshot consumer creates, restores and saves the state of a partition. */
-export interface StateOptions<S extends object> {
+export interface StateOptions<S extends object> extends KeyOptions {
   /** Returns a new, empty state for a partition without a snapshot. */
   readonly initial: (partition: TopicPartition) => S
   /**
@@ -26,6 +28,11 @@ export interface StateOptions<S extends object> {
    * snapshot has deleted unread records, and when a loop begins after one that was left early.
    */
   readonly restore: (snapshot: RestoredSnapshot) => S | Promise<S>
+  /**
+   * Like `restore`, for a snapshot of the earlier `version` that ran last. It is called while this version has no snapshot of
+   * the partition. Without it, a raised version reads all records again, and fails if the first ones are deleted.
+   */
+  readonly migrate?: (snapshot: RestoredSnapshot, version: number) => S | Promise<S>
   /**
    * Returns the content of a snapshot. It is required with `groupId`, and refused without. The partition delivers no
    * record until the content has been read, so a stream may iterate over the state.
@@ -48,6 +55,7 @@ export interface StatefulBatch<S> extends ConsumerBatch {
 /** What the consumer needs of `Snapshots`. */
 export interface StateAccess {
   sourceOf(partition: TopicPartition): StateSource
+  guardOf(topic: string): RecordGuard | undefined
   save(
     snapshot: TopicPartition & SnapshotName & { topicId: string; offset: number; content: SnapshotContent },
     signal: AbortSignal,
@@ -67,36 +75,51 @@ export class StatefulConsumer<S extends object> extends Consumer {
   readonly #states: ReadonlyMap<string, OwnedState>
 
   /** Use `client.snapshots.consumer()`. */
-  constructor(cluster: Cluster, options: ConsumerOptions & StateOptions<S>, access: StateAccess) {
-    const { initial, restore, save, saveIntervalMs, ...others } = checked(options)
+  constructor(
+    cluster: Cluster,
+    options: ConsumerOptions & Omit<StateOptions<S>, keyof KeyOptions>,
+    access: StateAccess,
+  ) {
+    const { initial, restore, migrate, save, saveIntervalMs, ...others } = checked(options)
     const states = new Map<string, OwnedState>()
     const checkIsNew = newStateCheck()
     const restoredOf = (assigned: TopicPartition): RestoredState => {
       const partition = toTopicPartition(assigned)
       const source = access.sourceOf(partition)
+      const guard = access.guardOf(partition.topic)
+      const confirm = (within: Cluster) =>
+        within.retry(`topic ${partition.topic}`, async () => await guard?.confirm?.(within))
       let hasSnapshot = false
       let loads = 0
       let state: OwnedState | undefined
       const store: StateStore = {
         async load(within) {
-          const found = await restoreNewest(within, source, restore)
+          // An added partition has to fail the consumer even while it is empty.
+          await confirm(within)
+          const found = await restoreNewest(within, source, restore, migrate)
+          const isMigrated = found?.isMigrated === true
           hasSnapshot = found !== null
           const value =
-            found === null ? checkIsNew('initial', initial(partition)) : checkIsNew('restore', found.result)
+            found === null
+              ? checkIsNew('initial', initial(partition))
+              : checkIsNew(isMigrated ? 'migrate' : 'restore', found.result)
           // The retries end with the assignment, or when the next restore requests the hold again.
           const load = ++loads
           await holdLog(within, source, { saves: save !== undefined, isNeeded: () => load === loads })
-          return { value, offset: found?.offset ?? 0 }
+          return { value, offset: found?.offset ?? 0, isMigrated }
         },
         saving: save && {
           intervalMs: saveIntervalMs ?? 60_000,
           serialize: (value) => save(value as S, partition),
           store: (offset, content, signal) =>
             access.save({ ...partition, ...source.series, topicId: source.topicId, offset, content }, signal),
+          confirm,
         },
       }
       return {
         topicId: source.topicId,
+        guard,
+        commitMetadata: commitMetadataOf(source.series),
         get needsEveryRecord() {
           return hasSnapshot && !source.allowCompacted
         },
@@ -175,6 +198,7 @@ function checked<O extends ConsumerOptions & Partial<Record<keyof StateOptions<o
   }
   if (groupId === undefined && (save ?? saveIntervalMs) !== undefined)
     throw new InvalidArgument('save and saveIntervalMs need a groupId; without one, call snapshots.save')
+  if (options.migrate !== undefined) checkFunction('migrate', options.migrate)
   checkTypes({ saveIntervalMs: 0 }, options)
   if (typeof saveIntervalMs === 'number') checkMinimum('saveIntervalMs', saveIntervalMs, 1)
   const retry = retryOptions.find((name) => options[name] !== undefined)

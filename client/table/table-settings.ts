@@ -3,7 +3,7 @@ import type { ConfigValue } from '../admin/admin-configs.ts'
 import type { CallOptions } from '../base/abort.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { InvalidArgument } from '../base/errors.ts'
-import { checkBoolean, checkOptions, checkWholeNumber } from '../base/options.ts'
+import { checkBoolean, checkFunction, checkOptions, checkWholeNumber } from '../base/options.ts'
 import { checkTopic } from '../base/partition.ts'
 import type { ConsumerRecord } from '../base/record.ts'
 import type { TopicType } from '../base/serdes.ts'
@@ -173,12 +173,6 @@ function checkSnapshotOptions(snapshot: Partial<TableSnapshotOptions<unknown>>):
       `snapshot.minVersion is required with version ${version}: for each event, return the oldest version that folds it correctly, or nothing if only version ${version} does`,
   ].filter((problem) => problem !== false)
   if (missing.length > 0) throw new InvalidArgument(missing.join('. '))
-}
-
-/** @throws InvalidArgument */
-export function checkFunction<F>(name: string, value: F | undefined): F {
-  if (typeof value === 'function') return value
-  throw new InvalidArgument(`${name} must be a function, not ${describeValue(value)}`)
 }
 
 /** @throws InvalidArgument */

@@ -8,6 +8,7 @@ import { TimeSlice } from '../base/time-slice.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import type { StoredSeries } from '../snapshots/series.ts'
 import { readContent, retryIfMoved, type StoredSnapshot } from '../snapshots/stored-snapshots.ts'
+import { describeLateRollback, predecessorOf, usableSnapshots } from '../snapshots/versions.ts'
 import { decodeEntries, type SnapshotHeader } from './snapshot-content.ts'
 import { StateDigests } from './state-digests.ts'
 import { fromText } from './state-text.ts'
@@ -117,28 +118,19 @@ export class TableStart {
       (await firstOf(newestFirst, false)) ??
       (logStart === 0
         ? this.#emptyState(partition, 0)
-        : await firstOf(endsOf(this.#predecessor(listing)), true))
+        : await firstOf(endsOf(predecessorOf(versions, this.#series.id)), true))
     if (state !== null) return state
     const others = series.filter((one) => endsOf(one).length > 0).map(seriesLabel)
     const why =
       others.length === 0
         ? 'no snapshot contains them'
         : `only the snapshots ${others.join(', ')} contain them`
-    const later = versions.findLast((one) => one.version > this.#series.id.version && endsOf(one).length > 0)
-    const remedy =
-      later === undefined
-        ? ''
-        : `. It is too late to roll back: deploy version ${later.version}, or a later one whose migrate corrects its states, or restore a backup`
-    throw this.#eventsDeleted(partition, logStart, problems[0] ?? why + remedy)
-  }
-
-  /** The series to migrate: the earlier version that was used last, so that a version which was rolled back is skipped. */
-  #predecessor({ versions }: SeriesListing): StoredSeries | undefined {
-    const { version } = this.#series.id
-    const earlier = versions.filter((one) => one.version <= version && endsOf(one).length > 0)
-    // A copy of the topic, as on a standby, has no times of use.
-    if (earlier.every(({ usedAtMs }) => usedAtMs === 0)) earlier.sort((a, b) => a.version - b.version)
-    return earlier.at(-1)
+    const remedy = describeLateRollback(versions, this.#series.id)
+    throw this.#eventsDeleted(
+      partition,
+      logStart,
+      problems[0] ?? (remedy === null ? why : `${why}. ${remedy}`),
+    )
   }
 
   #emptyState(partition: number, offset: number): TablePartition {
@@ -217,9 +209,6 @@ export class TableStart {
  * migrate the oldest, and agree even if `migrate` and a replay give different states.
  */
 function endsOf(series: StoredSeries | undefined): StoredSnapshot[] {
-  const { snapshots = [], disputedFrom = -1 } = series ?? {}
-  const usable = snapshots.filter(
-    ({ hasTail, offset }) => hasTail && (disputedFrom < 0 || offset < disputedFrom),
-  )
+  const usable = usableSnapshots(series)
   return [...usable.slice(0, 1), ...usable.slice(1).slice(-1)]
 }

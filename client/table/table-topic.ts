@@ -9,6 +9,7 @@ import type { Isolation, PartitionOffset } from '../base/offsets.ts'
 import { type Cluster, isMissingTopic } from '../connection/cluster.ts'
 import type { TopicMetadata } from '../connection/metadata.ts'
 import { listOffsets } from '../partitions/list-offsets.ts'
+import { describeKeptRule, initialPartitionsConfig } from '../snapshots/key-placement.ts'
 import { TableFailed } from './table-errors.ts'
 import type { TableSettings } from './table-settings.ts'
 
@@ -16,7 +17,6 @@ type Configs = { readonly [name: string]: string }
 
 const dayMs = 86_400_000
 const undoConfig = 'lograft.snapshot.undo.ms'
-const initialPartitionsConfig = 'lograft.initial.partitions'
 
 export class TableTopic {
   readonly name: string
@@ -103,7 +103,7 @@ export class TableTopic {
     if (found.partitions.length > length)
       this.#fail(
         'partitions were added to its topic, which changes the partition of keys',
-        `keep each key in its partition: give every producer and the partitionOf of every table the rule for ${length} partitions, by default (key) => partitionOfKey(key, ${length}), and open the table again`,
+        `keep each key in its partition: give every producer and the partitionOf of every table ${describeKeptRule(length)}, and open the table again`,
       )
   }
 

@@ -2,12 +2,14 @@
  * Tables keep the state of each key of a topic in memory. docs/state.md is their guide, and docs/internals/client-and-tools.md#tables
  * explains the design.
  */
+
 import { messageOf } from '../../src/base/errors.ts'
 import { CancellationScope } from '../base/cancellation-scope.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { asKafkaError, ClientClosed, InvalidArgument, KafkaError } from '../base/errors.ts'
 import { type Awaitable, isPromise } from '../base/is-promise.ts'
 import { mapConcurrently } from '../base/map-concurrently.ts'
+import { checkFunction } from '../base/options.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { Producer } from '../producer/producer.ts'
 import type { Drafts } from './drafts.ts'
@@ -17,12 +19,7 @@ import { KeyFailed, NotWritten } from './table-errors.ts'
 import { type EncodedKey, type StateText, synchronous, TableModel } from './table-model.ts'
 import { TableReader } from './table-reader.ts'
 import { TableSeries } from './table-series.ts'
-import {
-  checkCallOptions,
-  checkFunction,
-  type TableCallOptions,
-  type TableSettings,
-} from './table-settings.ts'
+import { checkCallOptions, type TableCallOptions, type TableSettings } from './table-settings.ts'
 import { TableSnapshots } from './table-snapshots.ts'
 import { TableStart } from './table-start.ts'
 import { TableTopic, warnOf } from './table-topic.ts'

@@ -1,6 +1,6 @@
 /**
  * The check before partitions are added. They cannot be removed, and they change the partition of keys, on which
- * compaction and tables rely. So each interface shows this warning, and continues only with a confirmation or a flag.
+ * compaction, tables and groups with states rely. So each interface shows this warning, and continues only with a confirmation or a flag.
  */
 import type { Admin } from '../../client/client.ts'
 import { asKafkaError } from '../../client/internal.ts'
@@ -25,11 +25,11 @@ export function growthWarning({ topic, from, to, policy, newPolicy }: PartitionG
       ? `${topic} may keep a state for each key: this user cannot read its cleanup.policy`
       : `${topic} has cleanup.policy=${keyed}`
   return (
-    `${finding}. Added partitions change the partition of keys, and stop every table on it. A key that then gets ` +
-    'records in a second partition has no order, and keeps an outdated value in the first. To spread the keys, copy ' +
-    'the records to a new topic instead. Otherwise first make every producer and every table keep each key in its ' +
-    `present partition, by default with partitionOfKey(key, ${from}) as partitioner and partitionOf, and restart the ` +
-    'tables afterwards'
+    `${finding}. Added partitions change the partition of keys, and stop every table and every group with states on ` +
+    'it. A key that then gets records in a second partition has no order, and keeps an outdated value in the first. ' +
+    'To spread the keys, copy the records to a new topic instead. Otherwise first make every producer, table and ' +
+    `group keep each key in its present partition, by default with partitionOfKey(key, ${from}) as partitioner and ` +
+    'partitionOf, and restart the tables afterwards'
   )
 }
 

@@ -33,7 +33,7 @@ const chapters = {
   'Handlers': ['HandlerOptions', 'HandlerContext', 'DeliveredRecord', 'DeadLetterOptions', 'FailedDelivery', 'FailureDescription', 'FailureCause'],
   'Queues': ['QueueOptions', 'CreatedQueue', 'QueueDescription', 'DeleteQueueOptions', 'DeletedQueue', 'ShareConsumer', 'ShareConsumerOptions', 'JobContext', 'Acknowledgement'],
   'Tables': ['Table', 'EventTable', 'ValueTable', 'TableOptions', 'EventTableOptions', 'TableSnapshotOptions', 'TableCallOptions'],
-  'Application state': ['Snapshots', 'StateOptions', 'StatefulConsumer', 'NewSnapshot', 'RestoredSnapshot', 'SnapshotSeries'],
+  'Application state': ['Snapshots', 'StateOptions', 'KeyOptions', 'StatefulConsumer', 'NewSnapshot', 'RestoredSnapshot', 'SnapshotSeries'],
   'Serdes': ['TypedClient', 'JsonOptions', 'SchemaRegistry', 'SchemaRegistryOptions', 'RegistrySerdeOptions', 'AvroOptions', 'ProtobufOptions'],
   'Administration': ['Admin', 'AdminOptions'],
 }

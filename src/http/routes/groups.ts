@@ -311,7 +311,8 @@ export const groupApi = routes('groups', {
   'POST /api/groups/:group/reset-offsets': {
     id: 'resetGroupOffsets',
     summary: 'Reset the offsets of a group without members, or preview the reset',
-    description: 'A group with members gets 409, also in a preview. It also needs Read on the topics.',
+    description:
+      'A group with members, or one that continues from snapshots, gets 409, also in a preview. It also needs Read on the topics.',
     params: GroupParams,
     body: Reset,
     // A preview may list all partitions of a large cluster.

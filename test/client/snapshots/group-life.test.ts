@@ -89,6 +89,7 @@ class Life {
       const consumer = await client.snapshots.consumer({
         topics: [topic],
         groupId,
+        keyed: false,
         groupProtocol: this.#protocol,
         ...(isEager && { assignors: ['range'] }),
         rebalanceTimeoutMs: 10_000,
@@ -192,7 +193,8 @@ async function check(t: Test, life: Life, { client, seed }: Stage): Promise<void
 
 for (const protocol of ['classic', 'consumer'] as const) {
   t.test(`${protocol}: every state is that of the model`, { timeout: 600_000 }, async (t) => {
-    const topics = [{ name: topic, partitions: 2, configs: { 'cleanup.policy': 'snapshot' } }]
+    const configs = { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' }
+    const topics = [{ name: topic, partitions: 2, configs }]
     for (let seed = 1; seed <= seedCount; seed++) {
       await simulated({ seed, topics, timeLimit: '1h', summary: false }, async (stage) => {
         const life = new Life(stage, protocol)

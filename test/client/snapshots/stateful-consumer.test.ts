@@ -276,6 +276,11 @@ t.test('what could give a wrong state is refused', (t) =>
       [{ groupId: undefined }, /need a groupId/],
       [{ groupId: 'a b' }, /needs the option name/],
       [{ saveIntervalMs: 0 }, /saveIntervalMs/],
+      [{ migrate: 1 }, /migrate must be a function/],
+      [{ keyed: 'no' }, /keyed/],
+      [{ partitionOf: 3 }, /partitionOf must be a function/],
+      [{ keyed: false, partitionOf: () => 0 }, /pass one of them/],
+      [{ skip: () => true }, /skip needs partitionOf/],
       [{ from: 'end' }, /no option 'from'/],
       [{ offsetReset: 'earliest' }, /no option 'offsetReset'/],
       [{ deadLetter: { topic: 'dead' } }, /no option 'deadLetter'/],
@@ -298,7 +303,7 @@ t.test('what could give a wrong state is refused', (t) =>
 t.test('a group does not delete the records of an added partition that a stopped group still needs', (t) =>
   withJobs(1, async ({ client, send, sleep }) => {
     const tally = async (groupId: string) => {
-      const consumer = await join(client, { groupId, stopAtEnd: true })
+      const consumer = await join(client, { groupId, keyed: false, stopAtEnd: true })
       await consumer.run(count)
       await sleep('10s')
       return [await saved(client, 0, groupId), await saved(client, 1, groupId)].map((one) => one?.[1])

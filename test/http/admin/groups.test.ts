@@ -43,6 +43,26 @@ async function resetAndDeleteAfter(t: Test, group: string, leave: () => Promise<
   t.strictSame(await samples(new RegExp(`"${group}"`)), [])
 }
 
+t.test('a group that continues from snapshots cannot be reset', async (t) => {
+  await admin.createTopics([{ name: 'usage', configs: { 'cleanup.policy': 'snapshot' } }])
+  const states = { initial: () => ({}), restore: () => ({}), save: () => '' }
+  const consumer = await client.snapshots.consumer({
+    topics: ['usage'],
+    groupId: 'totals',
+    stopAtEnd: true,
+    ...states,
+  })
+  await consumer.run(() => {})
+  for (const dryRun of [true, false])
+    t.match((await reset('totals', { to: 'end', dryRun })).body, {
+      status: 409,
+      code: 'POLICY_VIOLATION',
+      detail: /To skip a bad record.*To rebuild the state/,
+    })
+  await admin.deleteGroups(['totals'])
+  await admin.deleteTopics(['usage'])
+})
+
 t.test('a reset goes to a time or shifts offsets, and its preview changes nothing', async (t) => {
   await reset('billing', { to: { timestamp: 1500 }, topics: ['orders'] })
   const shift = { to: { shiftBy: 5 }, partitions: [{ topic: 'orders', partition: 1 }] }

@@ -54,7 +54,8 @@ export function addGroup(root: Command): void {
     .addHelpText(
       'after',
       `
-A share group then delivers all records from the new offset again, also those that were acknowledged.`,
+A share group then delivers all records from the new offset again, also those that were acknowledged.
+A group that continues from snapshots is refused: see "Repair a state" in docs/state.md.`,
     )
     .action(async (name, options) => (await command()).runGroupResetOffsets(name, options))
   addClientFlags(group.command('delete-offsets <GROUP> <TOPIC...>'), 'changes')

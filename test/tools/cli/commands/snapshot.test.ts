@@ -203,6 +203,21 @@ t.test("a table's names and keys can be read, and a name can be retired", async 
   t.match((await run(...grow, '--yes')).stderr, /partitionOfKey\(key, 1\)/)
 })
 
+t.test('reset-offsets refuses a group that continues from snapshots', async (t) => {
+  await using client = new Client({ bootstrap })
+  await client.admin().createTopics([{ name: 'usage', configs: { 'cleanup.policy': 'snapshot' } }])
+  const states = { initial: () => ({}), restore: () => ({}), save: () => '' }
+  const consumer = await client.snapshots.consumer({
+    topics: ['usage'],
+    groupId: 'totals',
+    stopAtEnd: true,
+    ...states,
+  })
+  await consumer.run(() => {})
+  const ways = /To skip a bad record.*lograft snapshot discard usage --name totals\/1/s
+  await fails(t, 1, ways, 'group', 'reset-offsets', 'totals', '--shift-by', '1')
+})
+
 t.test('an empty snapshot at the log start offset lets a consumer read what remains', async (t) => {
   await using client = new Client({ bootstrap })
   const topic = 'partial'
