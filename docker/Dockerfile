@@ -11,6 +11,10 @@ COPY tsconfig.json ./
 COPY scripts scripts
 COPY src src
 COPY client client
+# The build also writes the kafkajs package, which has copies of these files.
+COPY LICENSE ./
+COPY docs/kafkajs.md docs/
+COPY docs/reference/kafkajs-differences.md docs/reference/
 RUN node scripts/bundle.ts
 # Nobody can add a package to a running container, so the optional provider of AWS roles becomes a dependency.
 RUN roles=@aws-sdk/credential-provider-node \

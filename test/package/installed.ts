@@ -15,6 +15,7 @@ import { delimiter, dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { notInstalled, smokeTools, toolsDirectory } from '../install/cache.ts'
 import { root } from '../runner/tiers.ts'
+import { built } from '../support/build.ts'
 import { environment } from '../support/processes.ts'
 
 export type Files = Readonly<Record<string, string>>
@@ -76,6 +77,7 @@ export class Installation {
 
   /** Packs a copy, because `prepack` rewrites the build, which other test files are using. */
   async #pack(): Promise<void> {
+    built('bundle')
     const copy = this.newDirectory()
     const { files } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { files: string[] }
     const included = files.filter((path) => !path.startsWith('!') && path !== 'build/commonjs')
