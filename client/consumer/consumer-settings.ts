@@ -83,10 +83,11 @@ export interface ConsumerOptions extends HandlerOptions {
   readonly groupInstanceId?: string
   /**
    * Where to start: 'beginning', 'end', an offset or `{ timestamp }`. Defaults to 'beginning' with a `groupId`, and to
-   * 'end' without one. For a group it applies only to the first start, before the group's first commit in any topic.
-   * Afterwards a partition without an offset is read from its beginning, also in a new or re-created topic. Apache Kafka
-   * forgets a group's start once all its topics are deleted, so there `from` then applies again. A start
-   * other than 'beginning' is committed before the partition's first record is delivered, even without `autoCommit`.
+   * 'end' without one. A group applies it to each named topic that exists when the member starts, and in which the
+   * group has never had an offset. Added partitions, re-created topics and new matches of `topicPattern` are read from
+   * their beginning. Apache Kafka forgets a deleted topic's offsets, so there `from` applies again if the topic is
+   * re-created while the group is stopped. A start other than 'beginning' is committed before the partition's first
+   * record is delivered, even without `autoCommit`.
    */
   readonly from?: Position
   /**

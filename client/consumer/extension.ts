@@ -48,7 +48,7 @@ export interface KnownStart extends TopicPartition {
   readonly offset: number
 }
 
-/** What `from` stood for at a group's first start. */
+/** What `from` stood for at a group's first start in a topic. */
 export interface KnownStarts {
   /** By partition name, until the partition has a committed offset. null before they have been looked up. */
   offsets: Map<string, KnownStart> | null
@@ -60,6 +60,10 @@ export interface ConsumerExtension {
   readonly assignors?: readonly CustomAssignor[]
   /** Shared with the consumers that this one replaces after a crash, so that a restart is not a first start. */
   readonly knownStarts?: KnownStarts
+  /** If false, no start is committed, and `fromOf` decides whenever a partition without an offset is assigned. */
+  readonly commitsStarts?: boolean
+  /** Whether the topic is subscribed to only because it matches a pattern. */
+  isMatched?(topic: string): boolean
   /** Whether to read a partition that the leader has assigned. */
   accepts?(partition: TopicPartition): boolean
   /** Replaces `from` for the group's first start in a topic, and for a position beyond the end of its log. */

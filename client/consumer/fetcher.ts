@@ -531,7 +531,8 @@ export class Fetcher {
           if (reader.managed !== undefined) reader.start = await reader.managed.restore()
         })
       const first = this.#firstStart
-      const defaultOf = (reader: PartitionReader) => first?.positionOf(reader) ?? 'beginning'
+      const defaultOf = (reader: PartitionReader) =>
+        first?.positionOf(reader) ?? this.#settings.extension?.fromOf?.(reader.topic) ?? 'beginning'
       const isCurrent = ({ reader }: StartPosition): boolean => reader.version === versions.get(reader)
       const found = (await findStartPositions(this.#cluster, this.#settings, readers, defaultOf)).filter(
         isCurrent,

@@ -1,9 +1,9 @@
 /**
- * Applies a `from` other than 'beginning' to the first start of a group, and to nothing else.
+ * Applies a `from` other than 'beginning' to a group's first start in each topic, and to nothing else.
  *
- * A member looks up the offsets for which `from` stands before it joins, and keeps them if the group has no offset at all
- * afterwards. Every member commits the start of a partition before it delivers from it. So offsets that a member has kept
- * precede all that the group has delivered, however late it uses them. Without one, a partition starts at its beginning.
+ * A member looks up the offsets for which `from` stands before it joins, and keeps them if the group has no offset in the
+ * topic afterwards. Every member commits the start of a partition before it delivers from it. So offsets that a member has
+ * kept precede all that the group has delivered, however late it uses them. Without one, a partition starts at its beginning.
  */
 import { asKafkaError, type ErrorCode } from '../base/errors.ts'
 import type { Position } from '../base/offsets.ts'
@@ -13,7 +13,13 @@ import { partitionsOf, type TopicMetadata } from '../connection/metadata.ts'
 import { listOffsets } from '../partitions/list-offsets.ts'
 import { type ConsumerSettings, fromOf } from './consumer-settings.ts'
 import type { KnownStart, KnownStarts } from './extension.ts'
-import { fetchOffsets } from './group-offsets.ts'
+import {
+  commitOffsets,
+  committedOffsets,
+  fetchOffsets,
+  type GroupMembership,
+  topicIdsOf,
+} from './group-offsets.ts'
 import type { OffsetCommitter } from './offset-committer.ts'
 import type { PartitionReader } from './partition-reader.ts'
 import type { StartPosition } from './start-positions.ts'
@@ -40,10 +46,11 @@ export class FirstStart {
   /** Monotonic milliseconds of the first of these failures. */
   #failingSince = 0
 
-  /** Returns null for a consumer without a group, or if all its topics start at the beginning. */
+  /** Returns null for a consumer without a group, one that must not commit by itself, or if all its topics start at the beginning. */
   static of(cluster: Cluster, settings: ConsumerSettings, committer: OffsetCommitter): FirstStart | null {
     const { groupId, from, topics, assignments } = settings
     if (groupId === null || assignments?.every((one) => one.from !== undefined) === true) return null
+    if (settings.extension?.commitsStarts === false) return null
     const starts = [from, ...topics.map((topic) => fromOf(settings, topic))]
     return starts.every((start) => start === 'beginning')
       ? null
@@ -78,26 +85,36 @@ export class FirstStart {
   }
 
   /**
-   * Returns a filter for the partitions to which `from` applies, or null if it applies to none.
-   *
-   * It applies to all partitions if the group has never committed an offset. A commit in any topic counts, even in one
-   * that has been deleted, because `from` would otherwise skip the records of a topic that was created after the group
-   * started. After a commit, it applies only where the offset is -1, which kafkajs' `resetOffsets` stores to request that.
+   * Returns a filter for the partitions to which `from` applies, which are those of the named topics in which the group
+   * has never had an offset. A match of a pattern counts only until the group's first commit in any topic, because a later
+   * match is probably a new topic. `from` also applies where the offset is -1, which kafkajs' `resetOffsets` stores.
    */
-  async #findUnstarted(): Promise<PartitionFilter | null> {
-    const { offsets: stored, hasForgottenCommits } = await fetchOffsets(
+  async #findUnstarted(): Promise<PartitionFilter> {
+    const { offsets, hasForgottenCommits, forgottenTopics } = await fetchOffsets(
       this.#cluster,
       this.#groupId,
       null,
       false,
     )
-    if (!hasForgottenCommits && stored.every(({ offset }) => offset === -1)) return () => true
-    const cleared = new Set(stored.filter(({ offset }) => offset === -1).map(partitionName))
-    return cleared.size === 0 ? null : (partition) => cleared.has(partitionName(partition))
+    const cleared = new Set(offsets.filter(({ offset }) => offset === -1).map(partitionName))
+    const started = new Set(forgottenTopics)
+    for (const { topic, offset } of offsets) if (offset !== -1) started.add(topic)
+    // A broker of release 0.11 records that a topic was deleted, but not which.
+    const mayAllBeStarted = hasForgottenCommits && forgottenTopics.length === 0
+    const named = new Set(
+      this.#names.filter((topic) => this.#settings.extension?.isMatched?.(topic) !== true),
+    )
+    const isNew = (topic: string): boolean =>
+      !mayAllBeStarted && (named.has(topic) ? !started.has(topic) : started.size === 0)
+    return (partition) => isNew(partition.topic) || cleared.has(partitionName(partition))
   }
 
-  async #listStarts(isUnstarted: PartitionFilter | null): Promise<KnownStart[]> {
-    if (isUnstarted === null) return []
+  get #names(): string[] {
+    const { topics, assignments } = this.#settings
+    return [...topics, ...(assignments ?? []).map(({ topic }) => topic)]
+  }
+
+  async #listStarts(isUnstarted: PartitionFilter): Promise<KnownStart[]> {
     const settings = this.#settings
     const topics = await this.#cluster.retry('topics', () => this.#existingTopics())
     const assigned = settings.assignments && new Set(settings.assignments.map(partitionName))
@@ -112,8 +129,8 @@ export class FirstStart {
 
   async #existingTopics(): Promise<TopicMetadata[]> {
     const { metadata } = this.#cluster
-    const { topics, assignments, topicPattern } = this.#settings
-    const names = new Set([...topics, ...(assignments ?? []).map(({ topic }) => topic)])
+    const { topicPattern } = this.#settings
+    const names = new Set(this.#names)
     if (topicPattern !== null) {
       // Any topic may match a pattern that only brokers can evaluate.
       const pattern = toRegExp(topicPattern)
@@ -141,6 +158,28 @@ export class FirstStart {
     const isDefault = reader.start === 'committed' || reader.uncommittedStart !== null
     if (isCommitted || !isDefault || reader.firstStart !== 'committed') return false
     return fromOf(this.#settings, reader.topic) !== 'beginning'
+  }
+
+  /**
+   * Commits the starts of partitions that nobody reads in this generation, because their owners do not subscribe to the
+   * topic. Their next owners would find offsets in the topic, and take these partitions for added ones.
+   * @throws KafkaError
+   */
+  async commitUnread(
+    membership: Readonly<GroupMembership>,
+    partitions: readonly TopicPartition[],
+  ): Promise<void> {
+    const cluster = this.#cluster
+    const known = () =>
+      partitions.flatMap((partition) => this.#known.offsets?.get(partitionName(partition)) ?? [])
+    if (known().length === 0) return
+    for (const partition of await committedOffsets(cluster, this.#groupId, known())) this.forget(partition)
+    const starts = known()
+    if (starts.length === 0) return
+    const topicIds = topicIdsOf(starts.map(({ topic, topicId = null }) => ({ topic, topicId })))
+    await cluster.retry(`starts of group ${this.#groupId}`, () =>
+      commitOffsets(cluster, membership, starts, topicIds),
+    )
   }
 
   /** The group has an offset in the partition. */

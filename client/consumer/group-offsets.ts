@@ -86,7 +86,7 @@ export function fetchOffsets(
   groupId: string,
   partitions: readonly TopicPartition[] | null,
   requireStable: boolean,
-): Promise<{ offsets: CommittedOffset[]; hasForgottenCommits: boolean }> {
+): Promise<{ offsets: CommittedOffset[]; hasForgottenCommits: boolean; forgottenTopics: readonly string[] }> {
   return cluster.retry(`offsets of group ${groupId}`, async () => {
     const topics =
       partitions === null
@@ -109,7 +109,8 @@ export function fetchOffsets(
         return { topic: name, partition, offset, leaderEpoch, metadata: row.metadata }
       }),
     )
-    return { offsets, hasForgottenCommits: response.groups[0]?.hasForgottenCommits === true }
+    const { hasForgottenCommits = false, forgottenTopics = [] } = response.groups[0] ?? {}
+    return { offsets, hasForgottenCommits, forgottenTopics }
   })
 }
 

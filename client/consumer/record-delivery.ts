@@ -441,7 +441,7 @@ export class RecordDelivery implements FetcherListener, MemberListener, Progress
     else this.#dispatcher.fail(error)
   }
 
-  /** A member that has joined after the group's first commit would read these partitions from their beginning. */
+  /** A member that has joined after the group's first commit in the topic would read these partitions from their beginning. */
   async #waitForStarts(readers: readonly PartitionReader[], timeoutMs: number): Promise<void> {
     const { clock } = this.#cluster
     const deadline = clock.monotonic() + Math.min(timeoutMs, startsMsMax)

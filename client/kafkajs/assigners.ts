@@ -5,7 +5,15 @@ import {
   encodeAssignment,
   encodeSubscription,
 } from '../../src/protocol/consumer-protocol.ts'
-import type { Assignment, MemberAssignment, MemberMetadata, PartitionAssigner } from './types.ts'
+import type { TopicPartition } from '../base/partition.ts'
+import type {
+  Assignment,
+  GroupMember,
+  GroupMemberAssignment,
+  MemberAssignment,
+  MemberMetadata,
+  PartitionAssigner,
+} from './types.ts'
 
 type WithOptionalUserData<T> = Omit<T, 'userData'> & { userData?: Buffer }
 
@@ -45,6 +53,25 @@ export const AssignerProtocol = {
       return { version: buffer.readInt16BE(), assignment, userData: userData as Buffer }
     },
   },
+}
+
+/** The partitions that went to members which do not subscribe to their topic, as during a rolling deployment. */
+export function unreadPartitions(
+  members: readonly GroupMember[],
+  assignments: readonly GroupMemberAssignment[],
+): TopicPartition[] {
+  const metadata = new Map(members.map(({ memberId, memberMetadata }) => [memberId, memberMetadata]))
+  try {
+    return assignments.flatMap(({ memberId, memberAssignment }) => {
+      const { topics } = AssignerProtocol.MemberMetadata.decode(metadata.get(memberId) ?? noUserData)
+      return Object.entries(AssignerProtocol.MemberAssignment.decode(memberAssignment)?.assignment ?? {})
+        .filter(([topic]) => !topics.includes(topic))
+        .flatMap(([topic, partitions]) => partitions.map((partition) => ({ topic, partition })))
+    })
+  } catch {
+    // An application's assigner may encode subscriptions in its own way.
+    return []
+  }
 }
 
 /** Deals the partitions of the leader's topics out to all members, so that either library may lead a mixed group. */

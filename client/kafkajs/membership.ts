@@ -17,7 +17,7 @@ import type { PartitionReader } from '../consumer/partition-reader.ts'
 import type { RecordDelivery } from '../consumer/record-delivery.ts'
 import { partitionsByTopic } from '../consumer/subscription.ts'
 import { Producer } from '../producer/producer.ts'
-import { AssignerProtocol } from './assigners.ts'
+import { AssignerProtocol, unreadPartitions } from './assigners.ts'
 import { customCodec, expandedBytesMax } from './codecs.ts'
 import { fieldsOf, rethrow, toKafkaJSError } from './error-mapping.ts'
 import type { GroupPosition } from './offsets.ts'
@@ -105,6 +105,7 @@ export class Membership implements ConsumerExtension, RunnerOwner {
   readonly logger: Logger
   readonly assignors: readonly CustomAssignor[]
   readonly knownStarts: KnownStarts
+  readonly commitsStarts: boolean
   /** Resolves when the member has joined and knows where it starts, or has ended before. */
   readonly ready: Promise<void>
   readonly #options: MembershipOptions
@@ -117,6 +118,8 @@ export class Membership implements ConsumerExtension, RunnerOwner {
   readonly #fetches = new Map<number, number>()
   #started: Started | null = null
   #topics: ReadonlyMap<string, Start> = new Map()
+  /** What this member, as the leader, has assigned to members that do not subscribe to the topic. */
+  #unread: TopicPartition[] = []
   #ending: Ending | null = null
   #hasJoined = false
   #joinBeganAt = 0
@@ -126,6 +129,8 @@ export class Membership implements ConsumerExtension, RunnerOwner {
     this.#options = options
     this.session = options.session
     this.knownStarts = options.knownStarts
+    const { autoCommit = true } = options.runConfig
+    this.commitsStarts = Boolean(autoCommit)
     this.logger = options.logger.namespace('Runner')
     this.assignors = options.assigners.map((assigner) => this.#toAssignor(assigner))
     this.ready = new Promise((resolve) => {
@@ -361,6 +366,10 @@ export class Membership implements ConsumerExtension, RunnerOwner {
     return this.#topics.get(topic)
   }
 
+  isMatched(topic: string): boolean {
+    return !this.#options.subscriptions.isNamed(topic)
+  }
+
   accepts({ topic }: TopicPartition): boolean {
     return this.#topics.has(topic)
   }
@@ -369,6 +378,11 @@ export class Membership implements ConsumerExtension, RunnerOwner {
     if (this.#started === null) return
     const { membership, runner, delivery } = this.#started
     const { groupId, memberId, generationId } = membership
+    // A rebalance fences the commit, and the next leader makes its own.
+    if (generation?.leaderId === memberId)
+      delivery.firstStart?.commitUnread({ ...membership }, this.#unread).catch((error: unknown) => {
+        this.logger.warn(`The start of unread partitions was not committed: ${fieldsOf(error).message}`)
+      })
     const assigned = Object.entries(
       generation === null
         ? Object.fromEntries(
@@ -464,6 +478,7 @@ export class Membership implements ConsumerExtension, RunnerOwner {
       assign: async (joined, topics) => {
         const members = joined.map(({ metadata, ...member }) => ({ ...member, memberMetadata: metadata }))
         const assignments = await assigner.assign({ members, topics: [...topics] })
+        this.#unread = unreadPartitions(members, assignments)
         return assignments.map(({ memberId, memberAssignment }) => ({
           memberId,
           assignment: memberAssignment,

@@ -13,6 +13,7 @@ export class Subscriptions {
   readonly #topics = new Map<string, Start>()
   /** The topics for which `subscribe` has succeeded. */
   readonly #confirmed = new Set<string>()
+  readonly #named = new Set<string>()
   /** Resolves when all calls so far have succeeded or failed. */
   #settled: Promise<unknown> = Promise.resolve()
 
@@ -31,6 +32,7 @@ export class Subscriptions {
     for (const one of topics)
       check(typeof one === 'string' || isPattern(one), `Invalid topic ${one}: expected a string or a RegExp`)
     const wanted = [...topics]
+    for (const one of wanted) if (typeof one === 'string') this.#named.add(one)
     let names: string[] = []
     const lookedUp = this.#session.calls.run(async () => {
       names = await this.#match(wanted)
@@ -42,6 +44,11 @@ export class Subscriptions {
       for (const name of names) this.#topics.set(name, fromBeginning ? 'beginning' : 'end')
     })
     await lookedUp
+  }
+
+  /** False for a topic that only matches a pattern. */
+  isNamed(topic: string): boolean {
+    return this.#named.has(topic)
   }
 
   /** Looks up the topics of a run. The topic of a failed `subscribe` is left out if the brokers still refuse it. */

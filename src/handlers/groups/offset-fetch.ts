@@ -30,6 +30,7 @@ interface Group {
   readonly groupId: string
   readonly errorCode: number
   readonly hasForgottenCommits?: boolean
+  readonly forgottenTopics?: readonly string[]
   readonly topics: NonNullable<Response['topics']>
 }
 
@@ -114,9 +115,8 @@ async function fetch(
         topics: requested ?? null,
       })
       const group: Group = { groupId, topics: found.topics.map(topicOffsets), errorCode: 0 }
-      return wantsForgottenCommits && found.hasForgottenCommits
-        ? { ...group, hasForgottenCommits: true }
-        : group
+      const { hasForgottenCommits, forgottenTopics } = found
+      return wantsForgottenCommits ? { ...group, hasForgottenCommits, forgottenTopics } : group
     },
     (errorCode) => ({ groupId, topics: [], errorCode }),
   )

@@ -86,6 +86,7 @@ function recordOf(state: GroupsState, groupId: string): GroupRecord {
     offsets: new Map(),
     pending: new Map(),
     forgottenCommitMs: -1,
+    forgottenTopics: [],
   }
   state.groups.set(groupId, record)
   return record

@@ -62,7 +62,7 @@ export type GroupChange =
       readonly names: readonly string[]
       /** The ids are in the order of `names`. A change of the first release has none. */
       readonly topicIds: readonly string[]
-      /** Sets `forgottenCommitMs` of the groups that lose an offset. */
+      /** Sets `forgottenCommitMs` and `forgottenTopics` of the groups that lose an offset. */
       readonly marksGroups: boolean
     }
 

@@ -170,6 +170,7 @@ export interface FetchedOffsets {
   readonly committedFor: readonly TopicIdentity[]
   /** Since its last commit, the group has lost offsets because their topic was deleted. */
   readonly hasForgottenCommits: boolean
+  readonly forgottenTopics: readonly string[]
   readonly topics: readonly {
     readonly name: string
     readonly partitions: readonly {

@@ -93,10 +93,14 @@ function progressBytes({
   return rangeBytes * (unfinished.length + archiving.length + 2 * leases.ranges.length) + reasonBytes
 }
 
-export function storedGroupBytes(groupId: string, { offsets, pending, modern }: GroupRecord): number {
+export function storedGroupBytes(
+  groupId: string,
+  { offsets, pending, modern, forgottenTopics }: GroupRecord,
+): number {
   let bytes = groupBytes + textBytes(groupId) + (pending.size > 0 ? heapBytesOf(pending) : 0)
   if (modern !== null)
     bytes += modernBytes + textBytes(modern.id) + heapBytesOf([modern.topics, modern.startPositions])
+  if (forgottenTopics.length > 0) bytes += heapBytesOf(forgottenTopics)
   for (const [name, partitions] of offsets) bytes += topicOffsetsBytes(name, partitions)
   return bytes
 }

@@ -71,6 +71,7 @@ const groupLayout = layout(
       topicId: topicIdField,
     }).since(1),
     forgottenCommitMs: int64.or(-1).tag(0),
+    forgottenTopics: array(string).tag(1),
   },
   options,
 )
@@ -91,7 +92,10 @@ const trailerLayout = layout(
 )
 
 /** Captures a group for the image. It copies only references, because memberships and offsets are immutable. */
-function capture(groupId: string, { membership, offsets, pending, forgottenCommitMs }: GroupRecord) {
+function capture(
+  groupId: string,
+  { membership, offsets, pending, forgottenCommitMs, forgottenTopics }: GroupRecord,
+) {
   const topics: { name: string; indexes: number[]; committed: CommittedOffset[] }[] = []
   for (const [name, all] of offsets)
     topics.push({ name, indexes: [...all.keys()], committed: [...all.values()] })
@@ -100,6 +104,7 @@ function capture(groupId: string, { membership, offsets, pending, forgottenCommi
     membership,
     topics,
     forgottenCommitMs,
+    forgottenTopics,
     pending: pending.size === 0 ? [] : listPending(pending),
   }
 }
@@ -120,12 +125,19 @@ function* encodeInSteps(state: Readonly<GroupsState>): Steps<Buffer> {
   const writer = new Writer()
   writer.int16(version)
   writer.uvarint(groups.length + 1)
-  for (const { groupId, membership, pending, forgottenCommitMs, ...captured } of groups) {
+  for (const { groupId, membership, pending, forgottenCommitMs, forgottenTopics, ...captured } of groups) {
     const topics = captured.topics.map(({ name, indexes, committed }) => ({
       name,
       partitions: committed.map((offset, at) => ({ index: indexes[at] as number, ...offset })),
     }))
-    const group = { groupId, ...membershipToWire(membership), topics, pending, forgottenCommitMs }
+    const group = {
+      groupId,
+      ...membershipToWire(membership),
+      topics,
+      pending,
+      forgottenCommitMs,
+      forgottenTopics,
+    }
     groupLayout.encode(writer, group, version)
     if (work.isStepOver(weightOf(group))) yield
   }
@@ -174,6 +186,7 @@ function recordOf({
   topics,
   pending,
   forgottenCommitMs,
+  forgottenTopics,
   ...membership
 }: ValueOf<typeof groupLayout>): GroupRecord {
   const offsets = new Map(
@@ -188,6 +201,7 @@ function recordOf({
     offsets,
     pending: new Map(),
     forgottenCommitMs,
+    forgottenTopics,
   }
   for (const { topic, index, producerId, ...offset } of pending) {
     record.pending

@@ -106,6 +106,7 @@ export function fetchOffsets(
   const asked = topics ?? [...offsets].map(([name, all]) => ({ name, partitions: [...all.keys()] }))
   return {
     hasForgottenCommits: record !== undefined && record.forgottenCommitMs >= 0,
+    forgottenTopics: record?.forgottenTopics ?? [],
     committedFor: asked.flatMap(({ name, partitions }) =>
       distinctTopics(
         name,

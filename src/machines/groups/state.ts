@@ -45,6 +45,11 @@ export interface GroupRecord {
    * The group stays as long as that offset would have, so that its consumers do not take their next start for the first.
    */
   forgottenCommitMs: number
+  /**
+   * The names of the deleted topics in which the group had offsets, oldest first. Its consumers read a new topic of such
+   * a name from the beginning. No decision depends on the list, so a release that loses it stays consistent.
+   */
+  forgottenTopics: readonly string[]
 }
 
 /** Committed offsets by topic name and partition. */

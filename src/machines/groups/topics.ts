@@ -10,6 +10,9 @@ import { deletePending, removingPending } from './pending-offsets.ts'
 import { holdsMarks } from './replay-groups.ts'
 import type { CommittedOffset, GroupRecord, GroupsState } from './state.ts'
 
+/** A group that follows a pattern may outlive any number of topics. */
+const forgottenTopicsMax = 1_000
+
 /** The topics that have offsets in any group, pending ones and the delivery state of share groups included. */
 export function topicsWithOffsets({ groups, delivery }: Readonly<GroupsState>): TopicIdentity[] {
   const idsByName = new Map<string, Set<string>>()
@@ -55,9 +58,13 @@ export function removeTopics(
 }
 
 function markGroup(record: GroupRecord, name: string, topicId: string | undefined): void {
-  for (const offset of record.offsets.get(name)?.values() ?? [])
-    if (offset.topicId === topicId)
-      record.forgottenCommitMs = Math.max(record.forgottenCommitMs, offset.committedMs)
+  const lost = [...(record.offsets.get(name)?.values() ?? [])].filter((offset) => offset.topicId === topicId)
+  if (lost.length === 0) return
+  for (const { committedMs } of lost)
+    record.forgottenCommitMs = Math.max(record.forgottenCommitMs, committedMs)
+  record.forgottenTopics = [...record.forgottenTopics.filter((other) => other !== name), name].slice(
+    -forgottenTopicsMax,
+  )
 }
 
 /** Removes a group's offsets of a topic. Without a topic id, it removes all offsets under the name. */

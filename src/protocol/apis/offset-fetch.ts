@@ -34,7 +34,7 @@ export const OffsetFetch = api({
       }).nullable,
     }).since(8),
     requireStable: bool.since(7),
-    /** This extension of lograft asks for `hasForgottenCommits`, which other clients are not sent. */
+    /** This extension of lograft asks for `hasForgottenCommits` and `forgottenTopics`, which other clients are not sent. */
     wantsForgottenCommits: bool.since(8).or(false).tag(10_000).ignorable,
   },
   response: {
@@ -66,6 +66,8 @@ export const OffsetFetch = api({
       errorCode: int16.or(0),
       /** Since its last commit, the group has lost offsets because their topic was deleted. */
       hasForgottenCommits: bool.or(false).tag(10_000),
+      /** The names of the deleted topics in which the group had offsets. */
+      forgottenTopics: array(string).tag(10_001),
     }).since(8),
   },
 })

@@ -1,5 +1,5 @@
 // @slow
-/** `from: 'end'` applies to a group's first start, however its members race, crash and change. */
+/** `from: 'end'` applies to a group's first start in each topic, however its members race, crash and change. */
 import t from 'tap'
 import type { ConsumerOptions, TopicPartition } from '../../../client/client.ts'
 import { type Stage, simulated } from '../simulated.ts'
@@ -171,17 +171,55 @@ for (const protocol of [{}, { groupProtocol: 'consumer' }] as const) {
     return ['jobs-1@1']
   })
 
-  test('a topic that is added to the subscription is read from its beginning', async ({
-    join,
-    sleep,
-    client,
-  }) => {
-    const member = await join('a')
-    await sleep('5s')
+  test('a topic that is added to the subscription starts at its end, also in a rolling deployment', async (stage) => {
+    const { join, sleep, client } = stage
+    await client.admin().createPartitions('mails', 3)
+    const mail = () =>
+      client.producer().sendAll([0, 1, 2].map((partition) => ({ topic: 'mails', partition, value: '' })))
+    await mail()
+    const old = await Promise.all([join('a'), join('b')])
+    for (const [i, member] of old.entries()) {
+      await sleep('15s')
+      await member.call((consumer) => consumer.close())
+      await join(`new-${i}`, { topics: ['jobs', 'mails'] })
+      await sleep('1s')
+      if (i === 0) await mail()
+    }
+    return ['mails-0@1', 'mails-1@1', 'mails-2@1']
+  })
+
+  test('a re-created topic is told from an added one, although the group has committed since', async (stage) => {
+    const { join, sleep, client, connect, cluster, send } = stage
+    const member = await join('a', { topics: ['jobs', 'mails'] })
+    await sleep('10s')
+    await client.admin().deleteTopics(['mails'])
+    await sleep('10s')
+    await send(1)
+    await sleep('1m')
     await member.call((consumer) => consumer.close())
-    await client.producer().send({ topic: 'mails', value: 'old' })
-    await join('b', { topics: ['jobs', 'mails'] })
-    return ['mails-0@0']
+    await client.admin().createTopics(['mails', 'added'].map((name) => ({ name, partitions: 1 })))
+    await connect()
+      .producer()
+      .sendAll(['mails', 'added'].map((topic) => ({ topic, value: '' })))
+    for (const broker of cluster.brokers) await broker.restart()
+    await join('b', { topics: ['jobs', 'mails', 'added'] })
+    return ['jobs-0@1', 'mails-0@0']
+  })
+
+  test('a stopped group reads a new match and a new partition, but not the past of a new name', async (stage) => {
+    const { join, sleep, client, connect } = stage
+    const member = await join('a', { topics: [], topicPattern: /^jobs/ })
+    await sleep('15s')
+    await member.call((consumer) => consumer.close())
+    await client.admin().createPartitions('jobs', 3)
+    await connect()
+      .producer()
+      .sendAll([
+        { topic: 'jobs', partition: 2, value: '' },
+        ...['jobs-new', 'mails'].map((topic) => ({ topic, value: '' })),
+      ])
+    await join('b', { topics: ['mails'], topicPattern: /^jobs/ })
+    return ['jobs-2@0', 'jobs-new-0@0']
   })
 
   test('a topic that matches the pattern later is read from its beginning', async ({

@@ -41,3 +41,15 @@ t.test('a deletion that the first release wrote goes by the name', async (t) => 
   applyGroupChange(state, groupChanges.decode(Buffer.from('00050000', 'hex'), Buffer.from('02027400', 'hex')))
   t.strictSame(topicsWithOffsets(state), [])
 })
+
+t.test('a group remembers the names of its last deleted topics, also in an image', async (t) => {
+  const harness = new GroupsHarness()
+  const client = new Client(harness, 'simple')
+  const names = Array.from({ length: 1_001 }, (_, i) => `t${i}`)
+  for (const name of [...names, 'kept']) client.commit(name, 0, 5)
+  const lost = [...names, 'never read']
+  const topicIds = lost.map(() => topicId)
+  applyGroupChange(harness.state, { type: 'topicsForgotten', names: lost, topicIds, marksGroups: true })
+  const { groups } = groupsImage.decode(groupsImage.encode(harness.state))
+  t.strictSame(groups.get('g')?.forgottenTopics, names.slice(1))
+})

@@ -59,6 +59,7 @@ export function previewGroup(changes: readonly ModernChange[]): ModernGroup {
     offsets: new Map(),
     pending: new Map(),
     forgottenCommitMs: -1,
+    forgottenTopics: [],
   }
   for (const change of changes) applyModernChange(record, change)
   assert(record.modern !== null, 'the changes create a group')

@@ -98,7 +98,7 @@ export function restoredGroups(old: Readonly<GroupsState>): GroupsState {
   const state = { ...emptyGroupsState(), delivery: old.delivery }
   // A group with members was active after every idle one, however old its last change and commit are.
   const changedMs = newestMs(old) + 1
-  for (const [groupId, { membership, modern, offsets, forgottenCommitMs }] of old.groups) {
+  for (const [groupId, { membership, modern, offsets, forgottenCommitMs, forgottenTopics }] of old.groups) {
     const hadMembers = membership.members.length + (modern?.members.size ?? 0) > 0
     const generation = membership.generation + 1
     const emptied = { ...membership, generation, protocol: null, leader: null, members: [], changedMs }
@@ -111,6 +111,7 @@ export function restoredGroups(old: Readonly<GroupsState>): GroupsState {
       offsets,
       pending: new Map(),
       forgottenCommitMs,
+      forgottenTopics,
     })
   }
   return state

@@ -16,7 +16,7 @@ export function addConsume(root: Command): void {
     )
     .option(
       '--group <GROUP>',
-      'join this consumer group and commit offsets; --from applies to its first start',
+      'join this consumer group and commit offsets; --from applies to its first start in the topic',
     )
     .addOption(
       new Option(
