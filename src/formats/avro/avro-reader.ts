@@ -5,6 +5,7 @@
  */
 import { messageOf } from '../../base/errors.ts'
 import { setProperty } from '../set-property.ts'
+import { ambiguityOf, renamedFields } from './avro-aliases.ts'
 import { type Branch, fieldKey, payloadEncoding } from './avro-binary.ts'
 import { defaultOf } from './avro-defaults.ts'
 import { unitConflict } from './avro-logical.ts'
@@ -81,9 +82,10 @@ class Resolution {
     const failures: unknown[] = []
     const converts = branches.map((branch, index): Convert => {
       try {
+        if (reader.kind !== 'union') return this.resolve(reader, branch)
         // A union that is read as itself needs no search for the branch.
-        const isOwn = reader.kind === 'union' && reader.branches[index] === branch
-        return isOwn ? this.#branch(reader, index, branch) : this.resolve(reader, branch)
+        const isOwn = reader.branches[index] === branch
+        return isOwn ? this.#branch(reader, index, branch) : this.#toUnion(reader, branch, branches)
       } catch (cause) {
         failures.push(cause)
         return failing(`the reader's schema has no branch for ${branchName(branch)} (${messageOf(cause)})`)
@@ -94,8 +96,8 @@ class Resolution {
     return ({ index, value }: Branch) => (converts[index] ?? empty)(value as never)
   }
 
-  #toUnion(reader: UnionType, writer: AvroType): Convert {
-    const index = branchFor(reader, writer)
+  #toUnion(reader: UnionType, writer: AvroType, siblings: readonly AvroType[] = []): Convert {
+    const index = branchFor(reader, writer, siblings)
     if (index < 0) throw cannotRead(reader, writer)
     return this.#branch(reader, index, writer)
   }
@@ -119,8 +121,9 @@ class Resolution {
     const entry = { convert: failing(`cannot read ${writer.name} as ${reader.name}`) }
     byWriter.set(writer, entry)
     try {
-      const indexes = new Map(writer.fields.map(({ name }, index) => [name, index]))
-      const fields = reader.fields.map((field) => this.#field(field, writer, indexes))
+      const indexes = new Map(writer.fields.map((field, index) => [field, index]))
+      const renamed = renamedFields(reader, writer)
+      const fields = reader.fields.map((field) => this.#field(field, renamed.get(field.name) ?? [], indexes))
       entry.convert = recordReader(fields)
       return entry.convert
     } catch (failure) {
@@ -129,10 +132,14 @@ class Resolution {
     }
   }
 
-  #field(field: AvroField, writer: RecordType, indexes: ReadonlyMap<string, number>): FieldReader {
-    const { name, type, aliases } = field
-    const index = [name, ...aliases].map((one) => indexes.get(one)).find((one) => one !== undefined) ?? -1
-    const written = writer.fields[index]
+  #field(
+    field: AvroField,
+    sources: readonly AvroField[],
+    indexes: ReadonlyMap<AvroField, number>,
+  ): FieldReader {
+    const { name, type } = field
+    if (sources.length > 1) throw new Error(ambiguityOf(name, sources))
+    const [written] = sources
     if (written === undefined) {
       if (defaultOf(field) === undefined)
         throw new Error(`the writer lacks the field '${name}', which has no valid default`)
@@ -141,7 +148,7 @@ class Resolution {
       return { name, key: '', convert: (): unknown => convert(defaultOf(field) as never) }
     }
     try {
-      return { name, key: fieldKey(index), convert: this.resolve(type, written.type) }
+      return { name, key: fieldKey(indexes.get(written) ?? -1), convert: this.resolve(type, written.type) }
     } catch (cause) {
       throw new Error(`field '${name}': ${messageOf(cause)}`)
     }
@@ -172,14 +179,21 @@ function recordReader(fields: readonly FieldReader[]): Convert {
 }
 
 /**
- * Returns the index of the branch that reads a type; -1 for none. It prefers the branch with the writer's full name, then
- * a matching one, then a promotion.
+ * Returns the index of the branch that reads a type; -1 for none. It prefers a branch whose alias renames the type, then
+ * the one with the writer's full name, then a matching one, then a promotion.
+ * @param siblings the branches of the writer's union. If one of them has the new name, the writer knows of the rename
  */
-export function branchFor({ branches }: UnionType, writer: AvroType): number {
+export function branchFor(
+  { branches }: UnionType,
+  writer: AvroType,
+  siblings: readonly AvroType[] = [],
+): number {
+  const hasAlias = (branch: AvroType): boolean =>
+    'name' in branch && branch.kind === writer.kind && branch.aliases.includes(branchName(writer))
   const criteria: ((branch: AvroType) => boolean)[] = [
+    (branch) => hasAlias(branch) && !siblings.some((one) => branchName(one) === branchName(branch)),
     (branch) => branch.kind === writer.kind && branchName(branch) === branchName(writer),
-    (branch) =>
-      'name' in branch && branch.kind === writer.kind && branch.aliases.includes(branchName(writer)),
+    hasAlias,
     (branch) => matches(branch, writer),
     (branch) => isPromotable(writer, branch),
   ]

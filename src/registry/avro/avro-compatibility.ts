@@ -4,9 +4,11 @@
  * @source Avro 1.12 specification, "Schema Resolution"; the messages are those of Java's SchemaCompatibility
  */
 
+import { ambiguityOf, renamedFields } from '../../formats/avro/avro-aliases.ts'
 import { unitConflict } from '../../formats/avro/avro-logical.ts'
 import {
   type AvroType,
+  branchName,
   isPromotable,
   isScalarType,
   type NamedType,
@@ -49,15 +51,24 @@ class Comparison {
   readonly #compared = new Map<string, readonly string[]>()
 
   /** `path`: where in the reader's schema, as a JSON pointer. */
-  compare(reader: AvroType, writer: AvroType, path: string): readonly string[] {
+  compare(
+    reader: AvroType,
+    writer: AvroType,
+    path: string,
+    siblings: readonly AvroType[] = [],
+  ): readonly string[] {
     if (writer.kind === 'union') {
-      return writer.branches.flatMap((branch) => this.compare(reader, branch, path))
+      return writer.branches.flatMap((branch) => this.compare(reader, branch, path, writer.branches))
     }
     if (reader.kind === 'union') {
       // A reader does not try further branches when the first that it chooses has a different unit.
-      const conflicts = unitProblems(reader.branches[branchFor(reader, writer)], writer, path)
+      const chosen = reader.branches[branchFor(reader, writer, siblings)]
+      const conflicts = unitProblems(chosen, writer, path)
       if (conflicts.length > 0) return conflicts
-      const isReadable = reader.branches.some((branch) => this.compare(branch, writer, path).length === 0)
+      const isRenamed =
+        chosen !== undefined && 'name' in chosen && chosen.aliases.includes(branchName(writer))
+      const candidates = isRenamed ? [chosen] : reader.branches
+      const isReadable = candidates.some((branch) => this.compare(branch, writer, path).length === 0)
       return isReadable ? [] : [`the union at '${path || '/'}' has no branch that reads ${nameOf(writer)}`]
     }
     if ('name' in reader && 'name' in writer && reader.kind === writer.kind) {
@@ -121,10 +132,11 @@ class Comparison {
   }
 
   #compareFields(reader: RecordType, writer: RecordType, path: string): string[] {
-    const fields = new Map(writer.fields.map((field) => [field.name, field]))
+    const renamed = renamedFields(reader, writer)
     return reader.fields.flatMap((field, index) => {
-      const name = [field.name, ...field.aliases].find((one) => fields.has(one))
-      const written = fields.get(name ?? '')
+      const sources = renamed.get(field.name) ?? []
+      if (sources.length > 1) return [ambiguityOf(field.name, sources)]
+      const [written] = sources
       const at = `${path}/fields/${index}`
       if (written !== undefined) return this.compare(field.type, written.type, `${at}/type`)
       if (field.attributes.default !== undefined) return []
