@@ -8,6 +8,7 @@
 import { messageOf } from '../../src/base/errors.ts'
 import { blankComments } from '../../src/base/json-comments.ts'
 import { conflictOf } from '../../src/formats/avro/avro-definitions.ts'
+import { logicalTypeOf } from '../../src/formats/avro/avro-logical.ts'
 import { type AvroType, type NamedType, parseType } from '../../src/formats/avro/avro-model.ts'
 import { javaScriptNotation, type Notation } from '../../src/formats/avro/avro-notation.ts'
 import { avroReader } from '../../src/formats/avro/avro-reader.ts'
@@ -57,9 +58,10 @@ export interface AvroOptions<L extends LogicalTypes = LogicalTypes, N extends Lo
   /** Writes a record without the properties that its schema lacks. Defaults to false, with which they are an error. */
   readonly ignoreUnknownFields?: boolean
   /**
-   * Whether a key or value whose whole schema is `bytes` begins with its length, for reading and for writing. Defaults
-   * to false, as in Confluent's serializers. Pass true for records of lograft 0.10 and earlier, or of
-   * `@kafkajs/confluent-schema-registry`. A table with such keys or values requires this option.
+   * Whether a key or value whose whole schema is `bytes` begins with its length, for reading and for writing.
+   * Confluent's serializers and lograft's tools omit the length, whereas Avro's own encoding and
+   * `@kafkajs/confluent-schema-registry` have it. A decimal on `bytes` requires this option, and so does a table with
+   * such keys or values. Otherwise it defaults to false.
    */
   readonly bytesLengthPrefix?: boolean
 }
@@ -67,7 +69,7 @@ export interface AvroOptions<L extends LogicalTypes = LogicalTypes, N extends Lo
 /**
  * @param schema a schema, or its JSON text as in an .avsc file. Without it the serde only reads, each value by the
  *   schema of its writer. In both these cases the values are `unknown`.
- * @throws InvalidArgument when the schema is invalid
+ * @throws InvalidArgument when the schema is invalid, or is a decimal on `bytes` and `bytesLengthPrefix` is missing
  */
 export function avro<const S = undefined, L extends LogicalTypes = 'values', N extends Longs = 'auto'>(
   registry: SchemaRegistry,
@@ -106,6 +108,8 @@ function avroSerde<T, I>(
     withSchema: (text, used) => formatOf(ownSchema(text, used, notation, bytesLengthPrefix)),
   })
   const own = schema === undefined ? null : ownSchema(schema, references, notation, bytesLengthPrefix)
+  if (own !== null && isBytesDecimal(own.type) && bytesLengthPrefix === undefined)
+    throw new InvalidArgument(needsForm(decimalSchema))
   return new RegistrySerde<T>(registry, formatOf(own), options)
 }
 
@@ -134,17 +138,25 @@ function ownSchema(
 }
 
 /**
- * Requires the option `bytesLengthPrefix` for a table whose keys or values have the schema "bytes". Some writers put the
- * length before such bytes and others do not, and a record does not show which form it has. A table reads the records of
- * all past writers, so either default would silently give some tables wrong keys or values.
+ * Requires the option `bytesLengthPrefix` where either default would harm someone. Some writers put the length before a
+ * whole key or value of the schema "bytes" and others do not, and a record does not show which form it has. In the wrong
+ * form a decimal is a different amount, and a table, which reads the records of all past writers, has wrong keys or values.
  * @throws SerdeOptionMissing
  */
 function checkForm(type: AvroType, lengthPrefix: boolean | undefined, context?: SerdeContext): void {
-  if (type.kind !== 'bytes' || lengthPrefix !== undefined || context?.isTable !== true) return
-  throw new SerdeOptionMissing(
-    `a table whose ${context.part}s have the Avro schema "bytes" needs the option bytesLengthPrefix of avro(): true if lograft 0.10 or earlier has written its topic, and false for a new topic or for the records of Confluent's serializers`,
-  )
+  if (type.kind !== 'bytes' || lengthPrefix !== undefined) return
+  if (isBytesDecimal(type)) throw new SerdeOptionMissing(needsForm(decimalSchema))
+  if (context?.isTable === true)
+    throw new SerdeOptionMissing(needsForm(`a table whose ${context.part}s have the Avro schema "bytes"`))
 }
+
+/** A decimal is the only logical type on `bytes`. */
+const isBytesDecimal = (type: AvroType): boolean => type.kind === 'bytes' && logicalTypeOf(type) !== null
+
+const decimalSchema = 'a key or value whose whole Avro schema is a decimal on "bytes"'
+
+const needsForm = (subject: string): string =>
+  `${subject} needs the option bytesLengthPrefix of avro(): true if the topic's records have the length before the bytes, and false for a new topic or for the records of Confluent's serializers. To find out, see 'The schema "bytes"' in docs/reference/schemas.md`
 
 function typeOf(schema: unknown, references: readonly AvroReference[]): AvroType {
   const named = new Map<string, NamedType>()

@@ -334,7 +334,7 @@ export class SerdeFailed extends KafkaError {
   }
 }
 
-/** A serde lacks an option without which it would have to guess. The record is not at fault, so no table skips it. */
+/** A serde lacks an option without which it would have to guess. The record is not at fault, so no table or consumer skips it. */
 export class SerdeOptionMissing extends SerdeFailed {}
 
 /**

@@ -52,8 +52,9 @@ export interface ProtobufOptions<T = unknown> extends RegistrySerdeOptions<strin
   /** `{ encode(value), decode(bytes) }` of generated code, whose values and types then replace plain objects. */
   readonly codec?: ProtobufCodec<T>
   /**
-   * Also writes a field that the value sets to its default, such as 0 or ''. Google's implementations omit it, so use
-   * this only for a topic whose stored keys have such fields. Defaults to false.
+   * Also writes a field that the value sets to its default, such as 0 or ''. Google's implementations omit it. The
+   * values are the same either way, but a key's bytes decide its partition and its compaction, so use this only for a
+   * topic whose stored keys have such fields. Defaults to false.
    */
   readonly writeDefaults?: boolean
 }

@@ -1,6 +1,13 @@
 /** The types of records in declared topics, and their conversion from and to bytes. */
 import { messageOf } from '../../src/base/errors.ts'
-import { InvalidArgument, KafkaError, RegistryFailed, SerdeFailed, SerdeUnavailable } from '../base/errors.ts'
+import {
+  InvalidArgument,
+  KafkaError,
+  RegistryFailed,
+  SerdeFailed,
+  SerdeOptionMissing,
+  SerdeUnavailable,
+} from '../base/errors.ts'
 import { isPromise } from '../base/is-promise.ts'
 import type { Bytes, ConsumerRecord } from '../base/record.ts'
 import {
@@ -132,7 +139,7 @@ export function isUnknownSchema(error: unknown): error is RegistryFailed {
 
 /** Whether the record itself is invalid. Other errors of a serde, such as denied access, would affect every record. */
 export function isFaultOfRecord(error: unknown): error is KafkaError {
-  return error instanceof SerdeFailed || isUnknownSchema(error)
+  return (error instanceof SerdeFailed && !(error instanceof SerdeOptionMissing)) || isUnknownSchema(error)
 }
 
 export function asUnavailable(error: unknown): SerdeUnavailable {
@@ -146,5 +153,6 @@ export function asUnavailable(error: unknown): SerdeUnavailable {
 /** A KafkaError of a serde, such as that of a schema registry, says more than SerdeFailed would. */
 function asSerdeError(cause: unknown, what: string): KafkaError {
   if (cause instanceof KafkaError && !(cause instanceof SerdeFailed) && !isRejection(cause)) return cause
-  return new SerdeFailed(`${what}: ${messageOf(cause)}`, { cause })
+  const Failure = cause instanceof SerdeOptionMissing ? SerdeOptionMissing : SerdeFailed
+  return new Failure(`${what}: ${messageOf(cause)}`, { cause })
 }

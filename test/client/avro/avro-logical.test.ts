@@ -104,7 +104,9 @@ t.test('Avro logical types have JavaScript values, and other clients read the sa
 t.test('decimals, dates and UUIDs of every size', async (t) => {
   const server = await RegistryServer.listen(t)
   const registry = new SchemaRegistry({ url: server.url })
-  const money = avro(registry, { type: 'bytes', logicalType: 'decimal', precision: 40, scale: 2 } as const)
+  const money = avro(registry, { type: 'bytes', logicalType: 'decimal', precision: 40, scale: 2 } as const, {
+    bytesLengthPrefix: false,
+  })
   const there = { topic: 'money', part: 'value' } as const
   // The shortest encoding, as Java's BigInteger produces it.
   for (const [text, hex] of [

@@ -2,8 +2,10 @@
 import t from 'tap'
 import { type AvroOptions, avro } from '../../../client/avro/avro.ts'
 import { SchemaRegistry, type Serde } from '../../../client/client.ts'
+import { deserialize, isFaultOfRecord } from '../../../client/typed/typed-records.ts'
 import { parseAvro } from '../../../src/registry/avro/avro-schema.ts'
 import { avroCodec } from '../../../src/registry/avro/avro-values.ts'
+import { failure } from '../failure.ts'
 
 const context = { topic: 'orders', part: 'value' } as const
 const record = (name: string, type: unknown, more = {}) => ({
@@ -22,8 +24,12 @@ function sidesOf(writer: unknown, options: AvroOptions = {}, reader = writer) {
     url: 'http://127.0.0.1',
     fetch: async () => Response.json({ id: 1, schema }),
   })
-  const serde: Serde<unknown> = avro(registry, JSON.stringify(reader), options)
+  const serde: Serde<unknown> = avro(registry, JSON.stringify(reader), {
+    ...(reader === decimal && { bytesLengthPrefix: false }),
+    ...options,
+  })
   return {
+    serde,
     codec: avroCodec(parseAvro(schema)),
     write: async (value: unknown) => (await serde.serialize(value, context))?.toString('hex', 5),
     read: async (hex: string) => await serde.deserialize(Buffer.from(`0000000001${hex}`, 'hex'), context),
@@ -128,6 +134,27 @@ t.test('the schema "bytes" has a length only with the option, whatever the bytes
     "the writer's schema decides",
   )
   t.equal(await sidesOf(['null', 'bytes']).write(Buffer.of(7)), '020207')
+})
+
+t.test('a decimal that is the whole schema is read only in a form that was chosen', async (t) => {
+  const missing = /needs the option bytesLengthPrefix/
+  for (const logicalTypes of ['values', 'base'] as const)
+    t.throws(() => sidesOf({ ...decimal }, { logicalTypes }), { code: 'INVALID_ARGUMENT', message: missing })
+  for (const reader of ['bytes', ['null', decimal]])
+    await t.rejects(sidesOf(decimal, {}, reader).read('0404e2'), { code: 'SERDE_FAILED', message: missing })
+  t.equal(await sidesOf(decimal, { bytesLengthPrefix: true }).read('0404e2'), '12.50')
+  t.equal(await sidesOf(decimal, { bytesLengthPrefix: false }).read('04e2'), '12.50')
+  t.equal(sidesOf(decimal).codec.decode(Buffer.from('0204', 'hex')), '"5.16"', 'the tools guess no length')
+  t.equal(await sidesOf(['null', decimal]).write('12.50'), '020404e2')
+})
+
+t.test('no consumer skips a record because the form was not chosen', async (t) => {
+  const topics = { orders: { value: sidesOf(decimal, {}, ['null', decimal]).serde } }
+  const value = Buffer.from('000000000104e2', 'hex')
+  const stored = { topic: 'orders', partition: 0, offset: 0, timestamp: 0, key: null, value, headers: [] }
+  const error = await failure(() => deserialize(topics, stored))
+  t.match(error, { code: 'SERDE_FAILED', message: /offset 0 of orders-0: .* needs the option/ })
+  t.notOk(isFaultOfRecord(error))
 })
 
 t.test('the name of a field is never code', async (t) => {

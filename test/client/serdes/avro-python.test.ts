@@ -42,8 +42,8 @@ t.test(
       const key = { topic: `avro-${index}`, part: 'key' } as const
       const [schema, evolved] = [JSON.stringify(type.schema), JSON.stringify(type.evolved)]
       const [first, later]: [Serde<unknown>, Serde<unknown>] = [
-        avro(registry, schema),
-        avro(registry, evolved),
+        avro(registry, schema, { bytesLengthPrefix: false }),
+        avro(registry, evolved, { bytesLengthPrefix: false }),
       ]
       const written = await first.serialize(js, key)
       // This registers the later schema in the same subject, so the registry must find it compatible.
