@@ -6,6 +6,7 @@
  * Snapshots contain this format, so it must not change.
  */
 import { InvalidArgument } from '../base/errors.ts'
+import { hasNamedProperties } from '../base/hidden-content.ts'
 
 /** Bounds the recursion, which a circular value would never leave. */
 const depthMax = 200
@@ -43,7 +44,7 @@ function isJson(value: unknown, depth: number): boolean {
   if (Object.getOwnPropertySymbols(value).length > 0) return false
   for (const item of Array.isArray(value) ? value : Object.values(value))
     if (!isJson(item, depth + 1)) return false
-  return true
+  return !Array.isArray(value) || !hasNamedProperties(value)
 }
 
 function tag(value: unknown, depth: number, isSorted: boolean): unknown {
@@ -57,6 +58,10 @@ function tag(value: unknown, depth: number, isSorted: boolean): unknown {
     throw new InvalidArgument(`a table cannot store a value that is circular or over ${depthMax} levels deep`)
   const all = (items: Iterable<unknown>) => Array.from(items, (item) => tag(item, depth + 1, isSorted))
   const type = classOf(value)
+  if (Array.isArray(value) && hasNamedProperties(value))
+    throw new InvalidArgument(
+      'a table cannot store an array with named properties: use an object, or a plain array',
+    )
   if (type === 'Array' || type === 'Set') return [type, ...all(value as Iterable<unknown>)]
   if (type === 'Map') return [type, ...Array.from(value as Map<unknown, unknown>, all)]
   if (type === 'Date') return [type, `${(value as Date).getTime()}`]

@@ -203,6 +203,20 @@ t.test('what JSON would lose is refused, wherever it is', async (t) => {
       this.part = part
     }
   }
+  class Money {
+    readonly currency = 'EUR'
+    readonly #cents = 1250
+
+    isMore(cents: number): boolean {
+      return this.#cents > cents
+    }
+  }
+  const contents = new WeakMap<object, number>()
+  class Wrapper {
+    get content(): number | undefined {
+      return contents.get(this)
+    }
+  }
   const lost: [unknown, RegExp][] = [
     [new Set(), /a Set/],
     [new (class extends Map {})(), /a Map/],
@@ -216,23 +230,73 @@ t.test('what JSON would lose is refused, wherever it is', async (t) => {
     [NaN, /NaN/],
     [Object(NaN), /NaN/],
     [-Infinity, /-Infinity/],
+    [new Date(NaN), /an invalid Date/],
+    [runInNewContext('new Date(NaN)'), /an invalid Date/],
+    [[undefined], /undefined, which JSON cannot hold in an array/],
+    [Array(1), /undefined, which/],
+    [[{ toJSON() {} }], /undefined, which/],
+    [() => 1, /a function/],
+    [Symbol('a'), /a symbol/],
+    [Object(Symbol('a')), /an instance of Symbol/],
+    [new WeakMap(), /an instance of WeakMap/],
+    [{ [Symbol('a')]: 1 }, /a property that a symbol names/],
+    [Object.assign([], { a: 1 }), /an array with named properties/],
+    [new Money(), /private or inherited state/],
+    [new (class extends Money {})(), /private or inherited state/],
+    [new Wrapper(), /private or inherited state/],
+    [Object.create({ a: 1 }), /private or inherited state/],
   ]
   for (const serde of [json(), json({ exactIntegers: false })])
     for (const [part, message] of lost)
       for (const value of [part, [1, part], new Cart(part), { toJSON: () => ({ part }) }])
         t.throws(() => serde.serialize(value, context), { code: 'SERDE_FAILED', message })
   t.throws(() => json().serialize({ items: new Set() }, context), /items is a Set.*convert it to an array/)
+  const order = { id: 1n, before: { inner: [{}] }, lines: [{}, { at: [new Date(0)], tags: new Set() }] }
+  t.throws(() => json().serialize(order, context), { message: /^lines\.1\.tags is a Set/ })
 })
 
-t.test('Dates, toJSON and undefined are written as JSON.stringify writes them', async (t) => {
-  const tags = Object.assign(new Set(['a']), { toJSON: () => ['a'] })
-  const dated = { at: new Date(0), absent: undefined, list: [undefined], bare: Object.create(null) }
-  for (const value of [dated, { ...dated, tags, url: new URL('http://localhost/') }, { type: 'Buffer' }])
-    t.equal(String(await json().serialize(value, context)), JSON.stringify(value))
-  const cycle: unknown[] = []
-  cycle.push(cycle, cycle)
-  t.throws(() => json().serialize(cycle, context), /circular/)
-})
+t.test(
+  'Dates, toJSON, undefined properties and public fields are written as JSON.stringify writes them',
+  async (t) => {
+    const tags = Object.assign(new Set(['a']), { toJSON: () => ['a'] })
+    const dated = { at: new Date(0), absent: undefined, zero: -0, bare: Object.create(null) }
+    class Line {
+      static #made = 0
+      readonly count = this.#checked(++Line.#made)
+
+      #checked(count: number): number {
+        return Math.max(count, 0)
+      }
+
+      get total(): number {
+        return this.count * 2
+      }
+    }
+    const ordinary = [
+      new Line(),
+      new (class {})(),
+      runInNewContext('({ a: [new Date(0), {}] })'),
+      Object.defineProperties({ a: 1 }, { raw: { value: 1 }, [Symbol('raw')]: { value: 1 } }),
+      { a: 1, *[Symbol.iterator]() {} },
+      {
+        a: null,
+        toJSON() {
+          return { ...this }
+        },
+      },
+    ]
+    for (const value of [
+      ...ordinary,
+      dated,
+      { ...dated, tags, url: new URL('http://localhost/') },
+      { type: 'Buffer' },
+    ])
+      t.equal(String(await json().serialize(value, context)), JSON.stringify(value))
+    const cycle: unknown[] = []
+    cycle.push(cycle, cycle)
+    t.throws(() => json().serialize(cycle, context), /circular/)
+  },
+)
 
 t.test('bytes that are not UTF-8 are refused', async (t) => {
   t.throws(() => json().deserialize(Buffer.from('"caf\xe9"', 'latin1'), context), /not valid UTF-8/)

@@ -55,6 +55,7 @@ t.test('what would not come back is refused', async (t) => {
     Symbol(),
     { [Symbol()]: 1 },
     Object.create({ a: 1 }),
+    Object.assign([], { a: 1 }),
     new (class extends Map {})(),
   ])
     t.throws(() => toText({ value }), /a table cannot store/)
