@@ -2,7 +2,7 @@
  * Serializers and deserializers of keys and values. An application declares the types of a topic once, and
  * the compiler checks what it sends there and reads from there.
  */
-import { parseWithBigints } from '../../src/formats/json-numbers.ts'
+import { findRounded, parseWithBigints } from '../../src/formats/json-numbers.ts'
 import type { RecordHeader } from '../../src/records/record.ts'
 import { describeValue } from './describe-value.ts'
 import { InvalidArgument, SerdeFailed } from './errors.ts'
@@ -80,7 +80,8 @@ export const bytes: Serde<Buffer> = {
 export interface JsonOptions {
   /**
    * Reads integers beyond 2^53 as bigints, writes bigints as integers, and refuses to write a number between 2^53 and
-   * 1e21, which may already be rounded. With false, every number is read as a double. Defaults to true.
+   * 1e21, which may already be rounded. A table's update then also refuses to round a stored decimal. With false, every
+   * number is a double, and is rounded silently. Defaults to true.
    */
   readonly exactIntegers?: boolean
 }
@@ -88,8 +89,8 @@ export interface JsonOptions {
 /**
  * Serializes as JSON. `check` is a Standard Schema, as of zod or valibot, or a function that returns the value or
  * throws. A value is checked in the form that its readers get, so whatever is written can be read. Without `check`
- * the value is assumed to be a T, and the options may come first. Writing refuses what JSON would lose: a Set, a Map, a
- * RegExp, an Error, binary data, NaN and Infinity. It also refuses a property that `check` strips.
+ * the value is assumed to be a T, and the options may come first. Writing refuses what JSON would lose, such as a Set,
+ * a Map, binary data, NaN, a function or private fields, and names its path. It also refuses a property that `check` strips.
  */
 export function json<T>(
   check?: StandardSchema<T> | ((value: unknown) => T) | JsonOptions,
@@ -118,8 +119,9 @@ export function json<T>(
       const checked = runCheck(parse, () => fromText(text), onStripped)
       return isPromise(checked) ? checked.then(() => Buffer.from(text)) : Buffer.from(text)
     },
-    deserialize(encoded, context?: SerdeContext & { readonly [strippedSlot]?: StrippedSlot }) {
+    deserialize(encoded, context?: LossContext) {
       const text = requireText(encoded)
+      if (exactIntegers) noteRounded(text, context)
       if (parse === undefined) return fromText(text) as T
       const slot = context?.[strippedSlot]
       return runCheck(parse, () => fromText(text), slot && ((stripped) => Object.assign(slot, { stripped })))
@@ -127,6 +129,16 @@ export function json<T>(
   }
   if (exactIntegers && parse === undefined) setKind(serde, 'plain-exact-json')
   return serde
+}
+
+type LossContext = SerdeContext & { readonly [strippedSlot]?: StrippedSlot }
+
+/** Tells a table that reads this JSON of a number that it could not write back. */
+export function noteRounded(json: string | Buffer, context: LossContext | undefined): void {
+  const slot = context?.[strippedSlot]
+  if (slot === undefined) return
+  const path = findRounded(json.toString())
+  if (path !== null) slot.rounded = path.join('.')
 }
 
 /** Returns the check's output. @param onStripped gets the path of a property that the check has stripped */

@@ -11,6 +11,8 @@ export const strippedSlot = Symbol.for('lograft.strippedSlot')
 export interface StrippedSlot {
   /** The serde sets the path of a stored property that the decoded value lacks. */
   stripped?: string
+  /** The serde sets the path of a stored number that the decoded value has only rounded; '' for the whole value. */
+  rounded?: string
 }
 
 type Container = Record<string, unknown>

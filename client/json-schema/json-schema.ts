@@ -11,7 +11,7 @@ import {
 import { InvalidArgument, SerdeFailed } from '../base/errors.ts'
 import { andThen } from '../base/is-promise.ts'
 import { toJsonText } from '../base/json-text.ts'
-import { type JsonOptions, json, requireText, type Serde, setKind } from '../base/serdes.ts'
+import { type JsonOptions, json, noteRounded, requireText, type Serde, setKind } from '../base/serdes.ts'
 import { isStandardSchema, type StandardSchema } from '../base/standard-schema.ts'
 import {
   afterHeader,
@@ -93,10 +93,15 @@ function formatOf(
     }
     return exactIntegers ? value : read(payload)
   }
+  const readValue = isStandardSchema(schema) ? read : readAndCheck
+  const readStored: Read = (payload, given) => {
+    if (exactIntegers) noteRounded(payload, given)
+    return readValue(payload)
+  }
   return {
     schemaType: 'JSON',
     writer: { schema: document.text, write },
-    readerOf: () => (isStandardSchema(schema) ? read : readAndCheck),
+    readerOf: () => readStored,
     withSchema: declaredFieldsFormat,
   }
 }

@@ -20,7 +20,7 @@ import { appendHeaders, eventHeaders, type WriterHeaders } from './event-writers
 import type { PendingWrite } from './pending-write.ts'
 import { KeyFailed } from './table-errors.ts'
 import type { EncodedKey, StateText, TableModel } from './table-model.ts'
-import { entryBytes, entryOf, type TablePartition } from './table-partition.ts'
+import { type Entry, entryBytes, entryOf, type TablePartition } from './table-partition.ts'
 import type { TableReader } from './table-reader.ts'
 import type { TableTopic } from './table-topic.ts'
 
@@ -131,6 +131,8 @@ export class PartitionWriter {
     const isConditional = round[0]?.call.write.isConditional === true
     if (!isConditional && round.some(({ key, isCaughtUp }) => !isCaughtUp && known?.has(key.id) !== true))
       await topic.checkUnchanged()
+    if (round.some(({ call, isCaughtUp }) => call.write.needsEncodings === true && !isCaughtUp))
+      await this.#catchUp()
     const state = await reader.reach(this.#partition, 0)
     const { offset } = state
     const drafts = new Drafts(this.#partition)
@@ -165,22 +167,28 @@ export class PartitionWriter {
       const before = drafts.read(key.id, stored?.text)
       // Only `put` and `delete` may drop the fields of a later schema, and a key that the round has deleted has none.
       const guard = call.write.isConditional && before !== undefined ? stored?.guard : undefined
-      const stripped = call.write.isConditional && !drafts.texts.has(key.id) ? stored?.stripped : undefined
+      const replaced = call.write.isConditional && !drafts.texts.has(key.id) ? stored : undefined
       let decision: Decision
       try {
         if (reader.routingHazard !== null) throw reader.routingHazard
         const doubt = call.write.isConditional ? reader.doubtOf(key.id) : undefined
         if (doubt !== undefined) throw new KeyFailed(topic.name, doubt.why, doubt.advice)
-        const { records, after } = await this.#preview(queued, before, drafts, guard)
-        if (stripped !== undefined && records.some(({ value }) => value !== null))
-          throw erasesProperty(topic.name, stripped)
+        const { records: decided, after } = await this.#preview(queued, before, drafts, guard)
+        if (replaced !== undefined && decided.some(({ value }) => value !== null))
+          checkReplaceable(topic.name, replaced)
+        const deletes = model.settings.fold === null && decided[0]?.value === null && !model.hasStringKeys
+        const records = deletes ? tombstonesOf(key, state) : decided
         const growth = entryBytes(entryOf(key, after)) - entryBytes(entryOf(key, before))
         if (growth > Math.max(0, freeBytes)) throw tableFull(model)
         if (records.length > 0 && topic.writeRefusal !== null) throw topic.writeRefusal
         if (records.length > 0) drafts.texts.set(key.id, after)
         freeBytes -= growth
-        for (const { value } of records) roundBytes += key.bytes.length + (value?.length ?? 0)
-        decision = { call, records, settle: () => call.resolve(after) }
+        for (const record of records) roundBytes += record.key.length + (record.value?.length ?? 0)
+        const isIncomplete = () =>
+          deletes && reader.states[this.#partition]?.partlyDeleted.has(key.id) === true
+        const settle = () =>
+          isIncomplete() ? call.interrupt(missedEncoding(topic.name)) : call.resolve(after)
+        decision = { call, records, settle }
       } catch (error) {
         decision = { call, records: [], settle: () => call.reject(error) }
       }
@@ -365,6 +373,40 @@ function tableFull({ settings: { topic, bytesMax } }: TableModel): KafkaError {
     'BUFFER_EXHAUSTED',
     `table ${topic}: the state would exceed 90 % of ${bytesMax} bytes (bytesMax)`,
     { advice: 'delete keys, or raise bytesMax' },
+  )
+}
+
+/** The latest value's encoding comes last, so no earlier value returns if only some tombstones are written. */
+function tombstonesOf({ id, bytes }: EncodedKey, state: TablePartition): DecidedRecord[] {
+  const live = state.encodingsOf(id).map((key) => Buffer.from(key, 'latin1'))
+  // An earlier write of the round may have used the key's own bytes.
+  const keys = live.some((key) => key.equals(bytes)) ? live : [...live, bytes]
+  return keys.map((key) => ({ key, value: null, headers: undefined }))
+}
+
+/** Repeating the deletion unasked could delete a value that another writer has stored after it. */
+function missedEncoding(topic: string): KafkaError {
+  return new KafkaError(
+    'OFFSET_CONFLICT',
+    `table ${topic}: a writer that encodes keys differently has written the key during its deletion, so it would return after compaction`,
+    { retriable: true, advice: 'delete the key again' },
+  )
+}
+
+/**
+ * Refuses to update a value that `decide` gets only in part. Nothing shows whether the new value derives from that part.
+ * @throws KafkaError
+ */
+function checkReplaceable(topic: string, { stripped, rounded }: Entry): void {
+  if (stripped !== undefined) throw erasesProperty(topic, stripped)
+  if (rounded === undefined) return
+  throw new KafkaError(
+    'SERDE_FAILED',
+    `table ${topic}: an update would round ${rounded === '' ? 'the value' : `the value's number ${rounded}`}, which is stored with more digits than a JavaScript number has`,
+    {
+      advice:
+        'store such decimals as strings, or replace the whole value with put. If they are measurements, accept the rounding with exactIntegers: false',
+    },
   )
 }
 

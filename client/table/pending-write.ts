@@ -9,6 +9,8 @@ import type { TableCallOptions } from './table-settings.ts'
 export interface Write {
   /** An update depends on the state. `put` and `delete` do not. */
   readonly isConditional: boolean
+  /** Whether it is a `delete` of a key with a serde, which has to know all encodings of the key. */
+  readonly needsEncodings?: boolean
   /** Returns the values of the records to write. */
   values(state: StateText): Awaitable<Buffer | null>[]
 }

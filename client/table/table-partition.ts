@@ -13,9 +13,11 @@ export interface Entry {
   readonly key: string
   readonly text: string
   /** Set for a latest value that a later version of its schema has written. It holds the value's bytes. */
-  readonly guard?: FieldGuard
+  readonly guard?: FieldGuard | undefined
   /** The path of a property that the stored JSON has, and that the serde's check has stripped from `text`. */
-  readonly stripped?: string
+  readonly stripped?: string | undefined
+  /** The path of a number that the stored JSON has with more digits than `text`. */
+  readonly rounded?: string | undefined
 }
 
 /** What V8 needs for an entry, its slot in the Map, and the headers of two strings. */
@@ -51,6 +53,14 @@ export interface KeyDoubt {
 /** About what the texts of a doubt and the stack of its cause need. */
 const doubtBytes = 1000
 
+/** Compaction compares bytes, so a key of latest values is gone only when each of its encodings has a tombstone. */
+export interface LiveEncodings {
+  /** The encodings whose last record is no tombstone, as Latin-1, in the order of those records. */
+  readonly keys: readonly string[]
+  /** The offset of the key's last record, if that is a tombstone. */
+  readonly deletedAt: number | undefined
+}
+
 export class TablePartition {
   readonly partition: number
   offset: number
@@ -61,6 +71,10 @@ export class TablePartition {
   sizeBytes = 0
   /** By the id of the key; null stands for keys that cannot be deserialized. */
   readonly doubts = new Map<string | null, KeyDoubt>()
+  /** By the id of the key. Most keys are left out, because their entry has their only encoding. */
+  readonly #encodings = new Map<string, readonly string[]>()
+  /** The offset of the tombstone by the id of each deleted key that still has a value under some encoding. */
+  readonly partlyDeleted = new Map<string, number>()
   readonly writers = new EventWriters()
   unsaved = new Unsaved()
   /** The newest snapshot from which the state is known to follow: it was restored, saved, or found equal. */
@@ -93,6 +107,23 @@ export class TablePartition {
     this.sizeBytes += bytesOf(doubt) - bytesOf(this.doubts.get(id))
     if (doubt === undefined) this.doubts.delete(id)
     else this.doubts.set(id, doubt)
+  }
+
+  encodingsOf(id: string): readonly string[] {
+    const key = this.entries.get(id)?.key
+    return this.#encodings.get(id) ?? (key === undefined ? [] : [key])
+  }
+
+  /** Call it after `set`. */
+  setEncodings(id: string, { keys, deletedAt }: LiveEncodings): void {
+    const bytesOf = (all: readonly string[] = []) =>
+      all.reduce((sum, key) => sum + entryOverheadBytes + key.length, 0)
+    this.sizeBytes -= bytesOf(this.#encodings.get(id))
+    if (keys.length <= 1 && keys[0] === this.entries.get(id)?.key) this.#encodings.delete(id)
+    else this.#encodings.set(id, keys)
+    this.sizeBytes += bytesOf(this.#encodings.get(id))
+    if (deletedAt === undefined || keys.length === 0) this.partlyDeleted.delete(id)
+    else this.partlyDeleted.set(id, deletedAt)
   }
 
   set(id: string, entry: Entry | undefined): void {

@@ -37,7 +37,14 @@ import { Feed } from './feed.ts'
 import { KeyEncodings } from './key-encodings.ts'
 import { TableFailed } from './table-errors.ts'
 import type { EncodedKey, StateText, TableModel } from './table-model.ts'
-import { type Entry, entryOf, entryOverheadBytes, type KeyDoubt, TablePartition } from './table-partition.ts'
+import {
+  type Entry,
+  entryOf,
+  entryOverheadBytes,
+  type KeyDoubt,
+  type LiveEncodings,
+  TablePartition,
+} from './table-partition.ts'
 import type { TableStart } from './table-start.ts'
 import type { TableTopic } from './table-topic.ts'
 import { deletionDueMs, eventDueMs } from './unsaved.ts'
@@ -53,6 +60,7 @@ interface StagedBatch {
   readonly state: TablePartition
   readonly entries: Map<string, Entry | undefined>
   readonly doubts: Map<string | null, KeyDoubt | undefined>
+  readonly encodings: Map<string, LiveEncodings>
   /** Whether a conditional append has written it, as a table's updates do. */
   readonly isAppended: boolean
 }
@@ -138,7 +146,11 @@ export class TableReader {
    * That also holds for a deleted key, because an instance that has yet to read the deletion still writes there.
    */
   storedBytesOf(id: string): Buffer | undefined {
-    const stored = this.#model.hasStringKeys ? undefined : (this.find(id)?.key ?? this.#deletedKeys.get(id))
+    if (this.#model.hasStringKeys) return undefined
+    const stored =
+      this.find(id)?.key ??
+      this.states.flatMap((state) => state.encodingsOf(id))[0] ??
+      this.#deletedKeys.get(id)
     return stored === undefined ? undefined : Buffer.from(stored, 'latin1')
   }
 
@@ -372,7 +384,10 @@ export class TableReader {
     this.#fetcher.wake()
     for (const taken of batches) await this.#applyBatch(state, taken)
     state.offset = delivered
-    if (delivered >= feed.liveAt) this.#reportFailures(feed)
+    if (delivered >= feed.liveAt) {
+      this.#reportFailures(feed)
+      this.#reportPartlyDeleted(state)
+    }
     if (feed.hasData) this.#wake()
   }
 
@@ -384,6 +399,7 @@ export class TableReader {
       state,
       entries: changes,
       doubts: new Map(),
+      encodings: new Map(),
       isAppended: hasAppendId(records[0]?.headers ?? []),
     }
     const neededVersions = this.#model.settings.fold === null ? [] : state.writers.note(records, this.#model)
@@ -410,6 +426,7 @@ export class TableReader {
       if (entry === undefined) state.unsaved.saveBy(writtenAtMs + deletionDueMs)
       if (entry === undefined && this.routingHazard !== null) this.#deletedIn?.set(id, state.partition)
     }
+    for (const [id, encodings] of staging.encodings) state.setEncodings(id, encodings)
     state.offset = Math.max(state.offset, batch.nextOffset(taken.bytes, taken.at))
     state.digests?.record(state.offset)
     state.unsaved.events += records.length
@@ -421,7 +438,7 @@ export class TableReader {
   }
 
   #stage(staging: StagedBatch, record: RecordView, neededVersion: number): Awaitable<void> {
-    const { state, entries, doubts } = staging
+    const { state, entries, doubts, encodings } = staging
     const { headers, value } = record
     const model = this.#model
     const isFolding = model.settings.fold !== null
@@ -429,7 +446,12 @@ export class TableReader {
       const doubt = (doubts.has(key.id) ? doubts : state.doubts).get(key.id)
       if (isFolding && doubt !== undefined) return
       const before = (entries.has(key.id) ? entries : state.entries).get(key.id)
-      if (before === undefined) this.#checkPartition(state.partition, key)
+      const live =
+        isFolding || model.hasStringKeys ? null : (encodings.get(key.id)?.keys ?? state.encodingsOf(key.id))
+      // A tombstone has to follow its encoding, wherever a producer has put that.
+      const completesDeletion = value === null && live?.includes(key.bytes.toString('latin1')) === true
+      if (before === undefined && !completesDeletion) this.#checkPartition(state.partition, key)
+      if (live !== null) encodings.set(key.id, encodingsAfter(live, key, record))
       if (neededVersion > model.settings.version)
         return this.#failKey(staging, key.id, {
           why: `the event at offset ${record.offset} of partition ${state.partition} needs version ${neededVersion}, and this table has only version ${model.settings.version}`,
@@ -443,9 +465,7 @@ export class TableReader {
             : state.transitions.apply(key, before?.text, event, record, state.offset)
         const entry =
           before === undefined || text === undefined ? entryOf(key, text) : { key: before.key, text }
-        const guarded = entry && slot?.found ? { ...entry, guard: slot.found } : entry
-        const stripped = slot?.stripped
-        entries.set(key.id, guarded && stripped !== undefined ? { ...guarded, stripped } : guarded)
+        entries.set(key.id, entry && slot ? guarded(entry, slot) : entry)
         if (text === undefined && !model.hasStringKeys)
           this.#deletedKeys.set(key.id, before?.key ?? key.bytes.toString('latin1'))
         // A latest value does not depend on the key's earlier records.
@@ -524,6 +544,17 @@ export class TableReader {
     this.#cluster.settings.logger.error(
       { topic, partition, code: 'KEY_FAILED' },
       `table ${topic}: ${subject} because ${first.why}; ${first.advice}. table.failedKeys lists the keys that can be decoded`,
+    )
+  }
+
+  /** A table that only reads must not write, so it cannot complete the deletions of others. */
+  #reportPartlyDeleted({ partition, partlyDeleted }: TablePartition): void {
+    const [offset] = partlyDeleted.values()
+    if (offset === undefined) return
+    this.#model.warnOnce(
+      `the tombstone at offset ${offset} of partition ${partition} deletes only one of the encodings of its key, so the key ` +
+        `would return after compaction (${partlyDeleted.size} in this partition). Delete such keys with table.delete, which covers them all`,
+      `partly deleted ${partition} ${offset}`,
     )
   }
 
@@ -610,4 +641,23 @@ export class TableReader {
   #notify(id: string, text: StateText): void {
     for (const watcher of this.watchers) if (!this.hasFailed(id)) watcher(id, text)
   }
+}
+
+/** A record counts here even if its value is skipped or fails the key, because compaction keeps it all the same. */
+function encodingsAfter(
+  live: readonly string[],
+  { bytes }: EncodedKey,
+  { offset, value }: RecordView,
+): LiveEncodings {
+  const key = bytes.toString('latin1')
+  const others = live.filter((one) => one !== key)
+  return value === null
+    ? { keys: others, deletedAt: offset }
+    : { keys: [...others, key], deletedAt: undefined }
+}
+
+/** Adds what an update must not lose. Absent properties take no memory. */
+function guarded(entry: Entry, { found, stripped, rounded }: GuardSlot & StrippedSlot): Entry {
+  if (found === undefined && stripped === undefined && rounded === undefined) return entry
+  return { ...entry, guard: found, stripped, rounded }
 }

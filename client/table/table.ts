@@ -7,7 +7,7 @@ import { messageOf } from '../../src/base/errors.ts'
 import { CancellationScope } from '../base/cancellation-scope.ts'
 import { describeValue } from '../base/describe-value.ts'
 import { asKafkaError, ClientClosed, InvalidArgument, KafkaError } from '../base/errors.ts'
-import { type Awaitable, isPromise } from '../base/is-promise.ts'
+import { type Awaitable, andThen, isPromise } from '../base/is-promise.ts'
 import { mapConcurrently } from '../base/map-concurrently.ts'
 import { checkFunction } from '../base/options.ts'
 import type { Cluster } from '../connection/cluster.ts'
@@ -283,7 +283,8 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
         retriable: true,
         advice: 'await earlier writes before the next ones',
       })
-    const encoded = this.model.encodeKey(key)
+    const given = this.model.encodeKey(key)
+    const encoded = write.needsEncodings === true ? andThen(given, (one) => this.#locate(one)) : given
     const call = new PendingWrite(this.#cluster, what, write, options)
     this.#pending.add(call)
     try {
@@ -292,6 +293,12 @@ export class Table<S, K = string> implements Iterable<[K, S]> {
     } finally {
       this.#pending.delete(call)
     }
+  }
+
+  /** A key that this instance has yet to read may have a different encoding, and so be in any partition. */
+  #locate(key: EncodedKey): Awaitable<EncodedKey> {
+    const isKnown = this.#writers.length === 1 || this.#parts.reader.find(key.id) !== undefined
+    return isKnown ? key : this.#sharedRefresh().then(() => key)
   }
 
   #routeInOrder(call: PendingWrite, key: Awaitable<EncodedKey>): void {
@@ -446,15 +453,20 @@ export class ValueTable<V, I = V, K = string> extends Table<V, K> {
     await this.write(key, { isConditional: false, values: () => [encoded] }, options)
   }
 
-  /** Removes the key, by writing a tombstone. */
+  /** Removes the key, by writing a tombstone for each encoding that it has in the topic. */
   async delete(key: K, options: TableCallOptions = {}): Promise<void> {
-    await this.write(key, { isConditional: false, values: () => [null] }, options)
+    await this.write(
+      key,
+      { isConditional: false, needsEncodings: !this.model.hasStringKeys, values: () => [null] },
+      options,
+    )
   }
 
   /**
    * Like `EventTable.update`, but `decide` returns the new value, null to delete the key, or undefined to write nothing.
    * It fails if it would erase a field that a later version of the value's registered schema has added, or a
-   * property that the check of `json` strips. It needs lograft brokers.
+   * property that the check of `json` strips, or if the stored JSON has a decimal that a number would round. It needs
+   * lograft brokers.
    */
   async update(
     key: K,

@@ -114,6 +114,42 @@ function withBigints(json: unknown): unknown {
   return parts
 }
 
+/** A double keeps any 15 digits, unless the exponent is near the end of its range. */
+const mayExceedDouble = /\d[\d.]{15}|\d[eE][-+]?\d{3}/
+
+/** Returns the path of a number whose value `parseWithBigints` and JSON.stringify would change together, or null. */
+export function findRounded(text: string): string[] | null {
+  if (!mayExceedDouble.test(text)) return null
+  const markedText = markWhere(text, isRounded)
+  if (markedText === text) return null
+  const parts: { readonly value: unknown; readonly name: string; readonly holder?: (typeof parts)[0] }[] = [
+    { value: JSON.parse(markedText), name: '' },
+  ]
+  // The loop also visits what it adds, so that no depth exhausts the stack.
+  for (let part of parts) {
+    if (typeof part.value === 'object' && part.value !== null)
+      for (const [name, value] of Object.entries(part.value)) parts.push({ value, name, holder: part })
+    if (typeof part.value !== 'string' || !part.value.startsWith(mark)) continue
+    const path: string[] = []
+    for (; part.holder !== undefined; part = part.holder) path.push(part.name)
+    return path.reverse()
+  }
+  return null
+}
+
+/** A different notation is no rounding: 12.50 is 12.5. The rounded number is near, so its digits alone decide. */
+const isRounded = (token: string): boolean =>
+  isRewritten(token) &&
+  !isLongInteger(token) &&
+  significantDigits(token) !== significantDigits(`${Number(token)}`)
+
+function significantDigits(literal: string): string {
+  const digits = literal.replace(/[eE].*|[-.]/g, '')
+  let end = digits.length
+  while (digits[end - 1] === '0') end--
+  return digits.slice(0, end).replace(/^0+/, '')
+}
+
 /** Like JSON.stringify, but bigints are written as integers. */
 export function stringifyWithBigints(
   json: unknown,
