@@ -44,7 +44,8 @@ export function snapshotLogStart(
 
 /**
  * The snapshots that remain when the undo period has kept too many; null while it has not. The oldest remains, from which
- * every later state can be rebuilt. So does one for each half period, to be a later base, and so do the newest.
+ * every later state can be rebuilt, and so do the newest. A snapshot goes only if one remains that is less than half a
+ * period newer, so no record outlasts the first snapshot that covers it by more than one and a half periods.
  */
 export function thinnedSnapshots<S extends AgedSnapshot>(
   kept: readonly S[],
@@ -54,7 +55,8 @@ export function thinnedSnapshots<S extends AgedSnapshot>(
   const newestFrom = kept.length - Math.max(2, policy.snapshotsKept)
   const remaining: S[] = []
   for (const [index, snapshot] of kept.entries()) {
-    const gapMs = (remaining.at(-1)?.ageMs ?? Infinity) - snapshot.ageMs
+    // This gap would remain without the snapshot.
+    const gapMs = (remaining.at(-1)?.ageMs ?? Infinity) - (kept[index + 1]?.ageMs ?? 0)
     if (index >= newestFrom || gapMs >= policy.snapshotUndoMs / 2) remaining.push(snapshot)
   }
   // The remaining ones have to be copied, so this rule keeps the copies fewer than the saves.

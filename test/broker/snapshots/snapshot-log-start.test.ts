@@ -5,6 +5,7 @@ import {
   snapshotLogStart,
   thinnedSnapshots,
 } from '../../../src/broker/snapshots/snapshot-log-start.ts'
+import { table } from '../../../src/config/table.ts'
 import { SeededRandom } from '../../../src/testkit/world/seeded-random.ts'
 
 t.test('the count, the undo period and the pins each hold the log start back', async (t) => {
@@ -18,7 +19,7 @@ t.test('the count, the undo period and the pins each hold the log start back', a
   t.strictSame([startOf(2, 0), startOf(9, 11), startOf(1, 11, 1), startOf(1, 0, -1)], [2, 1, 1, 0])
 })
 
-t.test('at any rate of saves, few snapshots are kept, and records for 1 to 2.5 periods', async (t) => {
+t.test('at any rate of saves, few snapshots are kept, and records for 1 to 1.5 periods', async (t) => {
   const random = new SeededRandom(1)
   for (const snapshotsKept of [1, 3, 20]) {
     const policy = { snapshotsKept, snapshotUndoMs: 1000 }
@@ -31,7 +32,7 @@ t.test('at any rate of saves, few snapshots are kept, and records for 1 to 2.5 p
       const aged = [...kept, { offset: nowMs }].map(({ offset }) => ({ offset, ageMs: nowMs - offset }))
       kept = keptSnapshots(aged, policy)
       const start = snapshotLogStart(kept, policy, [])
-      const due = Math.min(saves.findLast((ms) => ms <= nowMs - 2500) ?? 0, saves.at(-snapshotsKept) ?? 0)
+      const due = Math.min(saves.findLast((ms) => ms <= nowMs - 1500) ?? 0, saves.at(-snapshotsKept) ?? 0)
       if (start > Math.max(0, nowMs - 1000)) faults.add('deleted early')
       if (start < due) faults.add('deleted late')
       if (kept.length > Math.max(16, 2 * snapshotsKept + 8)) faults.add('too many')
@@ -44,3 +45,28 @@ t.test('at any rate of saves, few snapshots are kept, and records for 1 to 2.5 p
     t.ok(copies <= saves.length)
   }
 })
+
+t.test(
+  'by default, ten days of a save in every minute keep at most 16 snapshots, and records for 24 to 36 h',
+  async (t) => {
+    const policy = { snapshotsKept: 1, snapshotUndoMs: table['lograft.snapshot.undo.ms'].default }
+    let kept: AgedSnapshot[] = []
+    const [counts, copies, ages]: [number[], number[], number[]] = [[], [], []]
+    for (let minute = 1; minute <= 10 * 24 * 60; minute++) {
+      const aged = [...kept, { offset: minute }].map(({ offset }) => ({
+        offset,
+        ageMs: (minute - offset) * 60_000,
+      }))
+      kept = keptSnapshots(aged, policy)
+      const thinned = thinnedSnapshots(kept, policy)
+      counts.push(kept.length)
+      copies.push(thinned?.length ?? 0)
+      kept = thinned ?? kept
+      const start = snapshotLogStart(kept, policy, [])
+      if (start > 0) ages.push((minute - start) / 60)
+    }
+    t.equal(Math.max(...counts), 16)
+    t.ok(Math.max(...copies) <= 7, 'the snapshots that are copied at once')
+    t.strictSame([Math.min(...ages), Math.ceil(Math.max(...ages))], [24, 36])
+  },
+)
