@@ -21,6 +21,7 @@ import type { HoldWatch } from './hold-watch.ts'
 import { type InheritanceOptions, inheritHolds, wasAdded } from './inherited-holds.ts'
 import { keepOnly, type SnapshotCopying } from './keep-only.ts'
 import { lostHoldsEvent } from './lost-holds.ts'
+import { OvertakenGroups, type OvertakenGroupsOptions } from './overtaken-groups.ts'
 import { type OwnerLookup, ownerTopicOf, snapshottedOwnerOf } from './owner-topic.ts'
 import type { PeerOffsets, TrimFence } from './peer-offsets.ts'
 import { findSeries, indexedId, isIndexed, newestOffsetOf, type Series } from './series.ts'
@@ -30,6 +31,7 @@ import type { SnapshotAges } from './snapshot-ages.ts'
 import { keptOfSeries, logStartOfSeries, thinnedSnapshots } from './snapshot-log-start.ts'
 
 export interface SnapshotRetentionOptions extends AbandonedUploadsOptions, OwnerLookup {
+  readonly groupsIn: OvertakenGroupsOptions['groupsIn']
   readonly calls: InheritanceOptions['calls']
   readonly partitions: Pick<HostedPartitions, 'onConfigured'>
   readonly offsets: Pick<PeerOffsets, 'advanceLogStart' | 'fenceTrims' | 'committed'>
@@ -56,6 +58,7 @@ export class SnapshotRetention extends BackgroundLoop {
   readonly #abandoned: AbandonedUploads
   readonly #ages: SnapshotAges
   readonly #holds: HoldWatch
+  readonly #overtaken: OvertakenGroups
   /** A mutex for each partition, so that only one publication or trim runs at a time. */
   readonly #turns = new WeakMap<Partition, Semaphore>()
   /** The partitions that hold snapshots here, each with its last trim if that has succeeded. */
@@ -72,6 +75,7 @@ export class SnapshotRetention extends BackgroundLoop {
     this.#uploads = uploads
     this.#ages = ages
     this.#holds = holds
+    this.#overtaken = new OvertakenGroups(options, this.scope)
     this.copying = { loopBudget: options.loopBudget, space: options.space, scope: this.scope }
     this.#abandoned = new AbandonedUploads(options, this.copying)
     options.partitions.onConfigured((partition) => {
@@ -190,6 +194,9 @@ export class SnapshotRetention extends BackgroundLoop {
       const hasInherited = isFirst && wasAdded(topic, index) && (await inheritHolds(this.#options, log))
       log.checkLeads()
       logStart = await this.#options.offsets.advanceLogStart(id, hasInherited ? 0 : start, fenced.fence)
+      // A limit of age or size may have moved the log start beyond `start`.
+      const deleted = { from: fenced.logStart, to: Math.min(logStart, start) }
+      this.#overtaken.observe(partition, { topic, index, ...deleted, names: series.map(({ name }) => name) })
     }
     this.#trims.set(partition, { epoch, settings, series, logStart })
   }
