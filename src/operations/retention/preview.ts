@@ -146,6 +146,15 @@ function logStartBySnapshots(
   return logStartOfSeries(snapshots, policy, pins)
 }
 
+/** Where the log of a partition with these series would start without an undo period, older snapshots and pins. */
+export function coveredByAll(all: readonly SnapshotSeries[]): number {
+  const aged = all.map((one) => ({
+    ...one,
+    snapshots: one.snapshots.map(({ offset }) => ({ offset, ageMs: 0 })),
+  }))
+  return logStartOfSeries(aged, { snapshotsKept: 1, snapshotUndoMs: 0 }, [])
+}
+
 /** @param all the series of one partition */
 function holdersOf(all: readonly ListedSeries[], logStart: number, configs: TopicConfigs): LogHolder[] {
   const rollbackMs = Math.min(Number(configs['lograft.snapshot.rollback.ms'] ?? 0), Number.MAX_SAFE_INTEGER)

@@ -35,7 +35,7 @@ export interface TopicOnDisk {
    * partition's leader has not reported them.
    */
   readonly largest: PartitionRetention | null
-  /** The offset of the newest snapshot of the `largest` partition; null if none is known. */
+  /** The offset up to which the newest snapshots of all names cover the `largest` partition; null if that is unknown. */
   readonly snapshotOffset: number | null
   /** The names and versions that hold the log of that partition, unless it has only unnamed snapshots. */
   readonly holders?: readonly string[]
@@ -52,6 +52,8 @@ export interface SpaceAdvice {
 interface Remedy {
   readonly words: readonly string[] | null
   readonly topic?: string
+  /** A second command, without which the first frees nothing. */
+  readonly next?: Remedy
   readonly explanation: string
 }
 
@@ -113,15 +115,20 @@ function adviseOnOtherFiles(disk: DiskContents): string | null {
  * @param clusterFlags the connection flags to add to the command, such as `--bootstrap`
  */
 export function adviseOnSpace(topic: TopicOnDisk, clusterFlags: readonly string[]): SpaceAdvice {
-  const { words, topic: name, explanation } = remedyOf(topic)
-  if (words === null) return { command: null, explanation }
+  const remedy = remedyOf(topic)
+  return { command: commandOf(remedy, clusterFlags), explanation: remedy.explanation }
+}
+
+function commandOf({ words, topic: name, next }: Remedy, clusterFlags: readonly string[]): string | null {
+  if (words === null) return null
   const [group = '', action = '', ...flags] = words
   const operands = name === undefined ? [] : [name]
   // A name that starts with a hyphen would be read as a flag.
   const rest = name?.startsWith('-')
     ? [...flags, ...clusterFlags, '--', ...operands]
     : [...operands, ...flags, ...clusterFlags]
-  return { command: ['lograft', group, action, ...rest].map(shellWord).join(' '), explanation }
+  const command = ['lograft', group, action, ...rest].map(shellWord).join(' ')
+  return next === undefined ? command : `${command} && ${commandOf(next, clusterFlags)}`
 }
 
 /**
@@ -299,11 +306,6 @@ function forSnapshotted(
   configs: TopicConfigs,
   largest: PartitionRetention,
 ): Remedy {
-  // An unnamed snapshot would only add a holder, and only the operator knows which application is gone.
-  if (holders.length > 0)
-    return none(
-      `The snapshots ${holders.join(', ')} hold its log. \`lograft topic retention\` shows from where, and \`lograft snapshot retire\` removes one that is no longer needed. ${otherWays}`,
-    )
   const newestOnly = toKeepOneSnapshot(configs)
   const keepsSeveral = newestOnly !== null
   const isPinned = pinnedGroups(configs).length > 0
@@ -317,10 +319,21 @@ function forSnapshotted(
       },
       `Deletes ${keepsSeveral ? 'all snapshots but the newest, and ' : ''}the records that the newest snapshot covers${isPinned ? ', even those that pinned groups have not read' : ''}. ${undoWarning(configs)}${restoreLater}`,
     )
+  const endUndo = undoMsOf(configs) > 0 ? alter(name, { 'lograft.snapshot.undo.ms': 0 }, '') : undefined
+  // An unnamed snapshot would only add a holder, and only the operator knows which application is gone.
+  if (holders.length > 0) {
+    const undo = endUndo
+      ? ` Covered records stay for the undo period, which \`${commandOf(endUndo, [])}\` ends.`
+      : ''
+    return none(
+      `The snapshots ${holders.join(', ')} hold its log. \`lograft topic retention\` shows from where, and \`lograft snapshot retire\` removes one that is no longer needed.${undo} ${otherWays}`,
+    )
+  }
   const { partition, highWatermark } = largest
   const file = `./${name}-${partition}.snapshot`
-  const keepers = undoMsOf(configs) > 0 ? 'The undo period, older snapshots' : 'Older snapshots'
-  const later = keepsSeveral || isPinned ? ` ${keepers} and pinned groups may still keep them.` : ''
+  const undo = endUndo ? ` ${undoWarning(configs)}${restoreLater}` : ''
+  const isHeld = Number(configs['lograft.snapshot.keep']) > 1 || isPinned
+  const later = isHeld ? ' Older snapshots and pinned groups may still keep the records.' : ''
   return {
     words: [
       'snapshot',
@@ -333,7 +346,8 @@ function forSnapshotted(
       file,
     ],
     topic: name,
-    explanation: `Deletes the records of partition ${partition} below offset ${highWatermark}. First write the application's state at that offset to ${file}.${later}`,
+    ...(endUndo && { next: endUndo }),
+    explanation: `Deletes the records of partition ${partition} below offset ${highWatermark}. First write the application's state at that offset to ${file}.${undo}${later}`,
   }
 }
 
@@ -357,7 +371,9 @@ function toKeepOneSnapshot(configs: TopicConfigs): Record<string, number> | null
 }
 
 function undoWarning(configs: TopicConfigs): string {
-  return undoMsOf(configs) > 0 ? 'That snapshot can then no longer be discarded, so check it first. ' : ''
+  return undoMsOf(configs) > 0
+    ? 'Without the undo period, groups and a standby lose the covered records that they have not read, and the snapshot can no longer be discarded, so check it first. '
+    : ''
 }
 
 /**

@@ -11,7 +11,7 @@ import { isSnapshotsTopic, topicOfSnapshots } from '../../protocol/snapshot-form
 import { seriesLabel } from '../../protocol/snapshot-series.ts'
 import { nullIfRefused } from '../errors.ts'
 import type { TopicConfigs } from '../retention/preview.ts'
-import { hasNamedHolders } from '../retention/preview.ts'
+import { coveredByAll, hasNamedHolders } from '../retention/preview.ts'
 import { adviseOnDisk, adviseOnSharedTopic, type SpaceAdvice, type TopicOnDisk } from './advice.ts'
 import { reportedNeedsOf, spaceNeedsOf } from './needs.ts'
 
@@ -130,7 +130,7 @@ async function inspect(
     !isInternal && hasSnapshotPolicy(configs?.['cleanup.policy'])
       ? await nullIfRefused(client.snapshots.series(name, { partitions: [partition], timeoutMs }))
       : null
-  const snapshotOffset = series?.[0]?.snapshots.at(-1)?.offset ?? null
+  const snapshotOffset = series && coveredByAll(series)
   const holders = series !== null && hasNamedHolders(series) ? series.map(seriesLabel) : []
   return { name, isInternal, snapshotsOf, configs, largest: described?.[0] ?? null, snapshotOffset, holders }
 }

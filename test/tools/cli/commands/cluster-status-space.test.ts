@@ -60,7 +60,7 @@ async function start(t: Test) {
 }
 
 const commandsOf = (topics: FullBroker['topics']) =>
-  Object.fromEntries(topics.map(({ name, command }) => [name, command?.replace(/ --bootstrap \S+/, '')]))
+  Object.fromEntries(topics.map(({ name, command }) => [name, command?.replaceAll(/ --bootstrap \S+/g, '')]))
 
 t.test('topics that are deleted, compacted or tiered', async (t) => {
   const { cluster, fill, advice, follow, run } = await start(t)
@@ -99,7 +99,7 @@ t.test('queues and topics with snapshots', async (t) => {
   await fill('done', { 'lograft.queue': 'true' })
   await client.admin().resetOffsets('done', { topics: ['done'], to: 'end', type: 'share' })
   await fill('waiting', { 'lograft.queue': 'true' })
-  await fill('ledger', { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' })
+  await fill('ledger', { 'cleanup.policy': 'snapshot' })
   await fill('pinned', {
     'cleanup.policy': 'snapshot',
     'lograft.snapshot.undo.ms': '0',
@@ -120,7 +120,8 @@ t.test('queues and topics with snapshots', async (t) => {
   t.strictSame(commandsOf(topics), {
     done: 'lograft topic alter done --config retention.ms=10000',
     waiting: 'lograft topic trim waiting --before 50%',
-    ledger: 'lograft snapshot save ledger --partition 0 --offset 8 --file ./ledger-0.snapshot',
+    ledger:
+      'lograft snapshot save ledger --partition 0 --offset 8 --file ./ledger-0.snapshot && lograft topic alter ledger --config lograft.snapshot.undo.ms=0',
     pinned:
       'lograft topic alter pinned --config lograft.snapshot.keep=1 --config lograft.snapshot.pin.groups=',
     '__snapshots.pinned': 'lograft topic alter pinned --config lograft.snapshot.keep=1',
@@ -129,6 +130,23 @@ t.test('queues and topics with snapshots', async (t) => {
   fault.undo()
   await writeFile(`${cwd}/ledger-0.snapshot`, 'state')
   for (const topic of topics) await follow(topic)
+})
+
+t.test('the undo period of named snapshots', async (t) => {
+  const { cluster, client, fill, advice, follow } = await start(t)
+  for (const [topic, offsets] of Object.entries({ usage: [8, 6], stalled: [8, 0] })) {
+    await fill(topic, { 'cleanup.policy': 'snapshot' })
+    for (const [n, offset] of offsets.entries())
+      await client.snapshots.save({ topic, partition: 0, name: `group-${n}`, offset, content: 'state' })
+  }
+  cluster.faults.fillDisk()
+  const topics = await advice()
+  t.match(
+    topics.find(({ name }) => name === 'stalled'),
+    { command: null, explanation: /hold its log.*topic alter stalled --config lograft.snapshot.undo.ms=0/ },
+  )
+  t.equal(commandsOf(topics).usage, 'lograft topic alter usage --config lograft.snapshot.undo.ms=0')
+  for (const topic of topics.filter(({ name }) => name === 'usage')) await follow(topic)
 })
 
 t.test('a trim says when it frees no disk space', async (t) => {
