@@ -230,14 +230,18 @@ export const topicTable = {
   ),
   'lograft.snapshot.keep': topicOnly(
     'lograft.snapshot.keep',
-    int(1, 'How many snapshots of each partition are kept with cleanup.policy=snapshot.', { min: 1 }),
+    int(
+      1,
+      'How many snapshots of each partition are kept with cleanup.policy=snapshot, once their undo period is over.',
+      { min: 1 },
+    ),
   ),
   'lograft.snapshot.undo.ms': topicOnly(
     'lograft.snapshot.undo.ms',
     long(
       86_400_000,
       'With cleanup.policy=snapshot: the minimum time, in ms, for which the records that a snapshot covers and the snapshots that it replaces ' +
-        'are kept. Meanwhile `lograft snapshot discard` can undo it.',
+        'are kept. Meanwhile other groups and a standby can still read those records, and `lograft snapshot discard` can undo the snapshot.',
       { min: 0 },
     ),
   ),

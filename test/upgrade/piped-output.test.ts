@@ -81,7 +81,9 @@ async function transcript(t: Test, build: string) {
     const outcome = new Promise<object>((resolve) => {
       execFile(process.execPath, words, options, (error, output, stderr) => {
         const stdout = output.replace(/(?<= id |"topicId":")[\w-]{22,}/g, 'ID')
-        resolve({ command, code: error?.code ?? 0, stdout, stderr })
+        // `snapshot save` also says when the covered records will go.
+        const messages = stderr.replace(/^the records below offset .*\n/m, '')
+        resolve({ command, code: error?.code ?? 0, stdout, stderr: messages })
       }).stdin?.end(input)
     })
     outcomes.push(await outcome)

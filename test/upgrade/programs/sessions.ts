@@ -53,6 +53,8 @@ const setups: Readonly<Record<string, string>> = {
 /** What a block takes for granted in the middle of its page, and the commands that provide it. */
 const preparations: readonly (readonly [pattern: RegExp, commands: string])[] = [
   [/orders --partition 0 --from 42/, `seq 50 | lograft produce orders --partition 0; ${billingGroup}`],
+  // Released manuals expect a snapshot to delete at once, which takes this step of the changelog.
+  [/snapshot save ledger/, 'lograft cluster alter --config lograft.snapshot.undo.ms=0'],
   [
     /PID_OF_BROKER_3/,
     `serve_cluster lograft dev --nodes 3 --restart-delay 1h

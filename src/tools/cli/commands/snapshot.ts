@@ -16,6 +16,7 @@ import { defaultName, seriesLabel } from '../../../protocol/snapshot-series.ts'
 import { type ConfirmFlags, confirmOnCluster } from '../confirm.ts'
 import { CommandError } from '../errors.ts'
 import { visibleBytes } from '../format.ts'
+import { forecastDeletion } from '../snapshot-deletion.ts'
 import { warnOfGap } from '../snapshot-gaps.ts'
 import {
   interruptSignal,
@@ -70,8 +71,9 @@ export async function runSnapshotSave(topic: string, flags: SaveFlags): Promise<
         { topic, partition, offset, content, replace, keepHistory, ...name },
         { signal },
       )
-      if (flags.json === true) await printJson(toJson(saved))
-      else await print(`${describe(saved)} saved`)
+      if (flags.json === true) return await printJson(toJson(saved))
+      await print(`${describe(saved)} saved`)
+      printMessage(await forecastDeletion(client, saved))
     })
   } catch (error) {
     if (signal.aborted) throw new CommandError('interrupted: no snapshot was saved')

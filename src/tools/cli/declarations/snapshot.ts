@@ -14,7 +14,9 @@ export function addSnapshot(root: Command): void {
   const name = (description: string) =>
     new Option('--name <NAME[/VERSION]>', description).argParser(values.snapshotName)
   addClientFlags(snapshot.command('save <TOPIC>'), 'changes')
-    .description('Save the state after all records below an offset, and remove the records that it replaces.')
+    .description(
+      'Save the state after all records below an offset, so that the broker can delete those records.',
+    )
     .addOption(partition)
     .addOption(name('the name of the snapshot, and its version if it has several'))
     .requiredOption('--offset <N>', 'the offset of the first record that the state does not contain', offset)
@@ -25,9 +27,10 @@ export function addSnapshot(root: Command): void {
     .addHelpText(
       'after',
       `
-The topic needs the config cleanup.policy=snapshot. lograft.snapshot.keep is the number of
-snapshots that are kept, and lograft.snapshot.pin.groups names consumer groups whose unread
-records are kept as well. For lograft.snapshot.undo.ms, a new snapshot removes nothing.`,
+The topic needs the config cleanup.policy=snapshot. The records are deleted after
+lograft.snapshot.undo.ms, by default one day; the command says when. lograft.snapshot.keep is the
+minimum number of snapshots that are kept, and lograft.snapshot.pin.groups names consumer groups
+whose unread records are kept as well.`,
     )
     .action(async (topic, options) =>
       (await import('../commands/snapshot.ts')).runSnapshotSave(topic, options),

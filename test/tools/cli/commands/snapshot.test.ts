@@ -126,6 +126,29 @@ t.test(
   },
 )
 
+t.test('save says when the covered records will go', async (t) => {
+  await using client = new Client({ bootstrap })
+  await run('topic', 'create', 'usage', '--partitions', '1', '--config', 'cleanup.policy=snapshot')
+  await client.producer().sendAll(Array.from({ length: 5 }, () => ({ topic: 'usage', value: '1' })))
+  const save = async (offset: number, ...flags: string[]) => {
+    const words = ['snapshot', 'save', 'usage', '-p', '0', '--offset', `${offset}`, '--file', '-', ...flags]
+    return (await runWithInput('state', ...words)).stderr
+  }
+  const alter = (configs: Record<string, string | number>) =>
+    client.admin().alterConfigs({ type: 'topic', name: 'usage' }, configs)
+  const [, due = ''] =
+    /^the records below offset 1 will be deleted in 1 d, at (\S+) \S+\n$/.exec(await save(1)) ?? []
+  t.ok(Math.abs(Date.parse(due) - Date.now() - 86_400_000) < 600_000, due)
+  await alter({ 'lograft.snapshot.undo.ms': 0 })
+  t.equal(await save(2), 'the records below offset 2 are deleted now\n')
+  await alter({ 'lograft.snapshot.keep': 2, 'lograft.snapshot.pin.groups': 'audit' })
+  t.match(
+    await save(3, '--name', 'totals'),
+    /once .*default\/1 cover them too, .* 1 newer snapshot, .*\(audit\)/,
+  )
+  t.match(await save(4, '--name', 'totals', '--keep-history'), /stay, because totals\/1 keeps the history/)
+})
+
 t.test('an empty state needs a flag, and can be discarded within the undo period', async (t) => {
   const configs = ['--config', 'cleanup.policy=snapshot', '--config', 'lograft.snapshot.undo.ms=1h']
   await run('topic', 'create', 'ledger', '--partitions', '1', ...configs)
