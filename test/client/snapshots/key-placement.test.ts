@@ -113,3 +113,29 @@ t.test('states that are not divided by key continue in the added partitions', (t
     await consumer.close()
   }),
 )
+
+t.test('records that cannot be confirmed wait, and a failover loses none', (t) =>
+  withUsage(
+    '0',
+    async ({ client, connect, cluster, until, sleep }) => {
+      const seen: Totals = {}
+      const hasAll = (total: number) => Object.values(seen).filter((one) => one === total).length === 8
+      const consumer = await join(connect('member'))
+      const running = consumer.run(adder(seen))
+      await charge(client, 10)
+      await until(() => hasAll(10))
+      const fault = cluster.faults.delayRequests({ api: 'Metadata', clientId: 'member', ms: 5000 })
+      await charge(client, 1)
+      await sleep('2s')
+      t.strictSame(seen, each(10))
+      await fault.undo()
+      await (await cluster.leader(topic, 0)).kill()
+      await charge(client, 100)
+      await until(() => hasAll(111))
+      await Promise.all([consumer.close(), running])
+      await charge(client, 0)
+      t.strictSame(await sum(client), each(111))
+    },
+    3,
+  ),
+)

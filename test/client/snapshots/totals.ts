@@ -40,7 +40,7 @@ export async function charge(client: Client, amount: number | string, partitionO
   await producer.sendAll(customers.map((key) => ({ topic, key, value: `${amount}`, ...place(key) })))
 }
 
-export function withUsage(undoPeriod: string, scenario: (stage: Stage) => Promise<void>) {
+export function withUsage(undoPeriod: string, scenario: (stage: Stage) => Promise<void>, nodes = 1) {
   const configs = { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': undoPeriod }
-  return simulated({ summary: false, topics: [{ name: topic, partitions: 3, configs }] }, scenario)
+  return simulated({ summary: false, nodes, topics: [{ name: topic, partitions: 3, configs }] }, scenario)
 }
