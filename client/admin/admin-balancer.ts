@@ -26,7 +26,7 @@ export interface ShortTopic {
   readonly topic: string
   /**
    * 'growing' to three replicas; 'blocked', for the reason in the balancer's explanation; 'waiting' for three running
-   * hosts or for feature level 10; or 'kept', because it was created below that level.
+   * hosts; or 'kept', because it was created below feature level 10.
    */
   readonly growth: string
 }

@@ -50,8 +50,8 @@ export async function featureLevelOf(cluster: Cluster, target?: RequestTarget): 
 }
 
 /** Whether the cluster has lograft's additions to Kafka. One below `lograftLevelMin` counts as Kafka. */
-export async function isLograft(cluster: Cluster): Promise<boolean> {
-  return (await featureLevelOf(cluster)) >= lograftLevelMin
+export async function isLograft(cluster: Cluster, target?: RequestTarget): Promise<boolean> {
+  return (await featureLevelOf(cluster, target)) >= lograftLevelMin
 }
 
 export function updateFeatures(

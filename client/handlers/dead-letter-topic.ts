@@ -1,12 +1,7 @@
 /** Prepares the topic of the option `deadLetter`, so that it accepts every record and keeps the pending ones. */
-import {
-  keepPendingConfig,
-  keepPendingSinceLevel,
-  letterStorageConfigs,
-  queueConfig,
-} from '../../src/protocol/queues.ts'
+import { keepPendingConfig, letterStorageConfigs, queueConfig } from '../../src/protocol/queues.ts'
 import { alterConfigs, type ConfigEntry, describeConfigs, ownConfigsOf } from '../admin/admin-configs.ts'
-import { featureLevelOf } from '../admin/admin-features.ts'
+import { isLograft } from '../admin/admin-features.ts'
 import { createTopics } from '../admin/admin-topics.ts'
 import { type Configs, deadLetterBytesMax, unless } from '../admin/queue-parts.ts'
 import { asKafkaError, BrokerRefused, KafkaError } from '../base/errors.ts'
@@ -33,16 +28,16 @@ interface Unprotected {
  * is missing and cannot be created
  */
 export async function prepareDeadLetterTopic(cluster: Cluster, topic: string): Promise<string> {
-  const [level, { errors }] = await Promise.all([
-    featureLevelOf(cluster, 'any'),
+  const [canKeep, { errors }] = await Promise.all([
+    isLograft(cluster, 'any'),
     cluster.retry(`topic ${topic}`, () => cluster.metadata.refresh([topic])),
   ])
-  if (errors.get(topic) === 'UNKNOWN_TOPIC_OR_PARTITION') await create(cluster, topic, level)
+  if (errors.get(topic) === 'UNKNOWN_TOPIC_OR_PARTITION') await create(cluster, topic, canKeep)
   const { topicId } = await cluster.topic(topic)
   // A new topic is inspected too, so that a missing right shows at the first start and not at a restart.
-  let verdict = await inspect(cluster, topic, level, 'any')
+  let verdict = await inspect(cluster, topic, canKeep, 'any')
   // Any other broker may not have seen the last change of the configs yet.
-  if (verdict.state !== 'ready') verdict = await inspect(cluster, topic, level, 'controller')
+  if (verdict.state !== 'ready') verdict = await inspect(cluster, topic, canKeep, 'controller')
   if (verdict.state === 'compacted')
     throw new KafkaError(
       'INVALID_CONFIG',
@@ -53,17 +48,22 @@ export async function prepareDeadLetterTopic(cluster: Cluster, topic: string): P
   return topicId
 }
 
-async function create(cluster: Cluster, name: string, level: number): Promise<void> {
-  const retention = level >= keepPendingSinceLevel ? keeping : unlimited
+async function create(cluster: Cluster, name: string, canKeep: boolean): Promise<void> {
+  const retention = canKeep ? keeping : unlimited
   const configs = { 'cleanup.policy': 'delete', ...sizeLimit, ...retention }
   await unless('TOPIC_ALREADY_EXISTS', createTopics(cluster, [{ name, configs }], {}))
 }
 
-async function inspect(cluster: Cluster, name: string, level: number, from: RequestTarget): Promise<Verdict> {
+async function inspect(
+  cluster: Cluster,
+  name: string,
+  canKeep: boolean,
+  from: RequestTarget,
+): Promise<Verdict> {
   try {
     return verdictOf(
       await describeConfigs(cluster, { type: 'topic', name }, letterStorageConfigs, from),
-      level,
+      canKeep,
     )
   } catch (error) {
     if (asKafkaError(error).code !== 'TOPIC_AUTHORIZATION_FAILED') throw error
@@ -71,13 +71,13 @@ async function inspect(cluster: Cluster, name: string, level: number, from: Requ
       'TOPIC_AUTHORIZATION_FAILED',
       `topic ${name}`,
       'this user may not read its configs, so it is unknown whether it keeps dead letters',
-      'allow this user Write on the topic, and on Apache Kafka or brokers of 0.10 also DescribeConfigs',
+      'allow this user Write on the topic, and on Apache Kafka also DescribeConfigs',
     )
   }
 }
 
-/** @param level 0 for Apache Kafka */
-function verdictOf(entries: readonly ConfigEntry[], level: number): Verdict {
+/** @param canKeep whether the brokers have the config that keeps pending dead letters */
+function verdictOf(entries: readonly ConfigEntry[], canKeep: boolean): Verdict {
   const values = new Map(entries.map(({ name, value }) => [name, value ?? '']))
   const own = ownConfigsOf(entries)
   const policy = values.get('cleanup.policy') ?? ''
@@ -90,9 +90,8 @@ function verdictOf(entries: readonly ConfigEntry[], level: number): Verdict {
   const limits = Object.entries(unlimited).filter(
     ([name]) => policy.includes('delete') && Number(values.get(name)) >= 0,
   )
-  if (level >= keepPendingSinceLevel)
-    return { state: 'unprotected', protection: keeping, expires: limits.length > 0, own }
-  // At lower levels and on Apache Kafka, a limit on the topic itself is the only way to choose that dead letters expire.
+  if (canKeep) return { state: 'unprotected', protection: keeping, expires: limits.length > 0, own }
+  // On Apache Kafka, a limit on the topic itself is the only way to choose that dead letters expire.
   const inherited = limits.filter(([name]) => own[name] === undefined)
   if (inherited.length === 0) return { state: 'ready' }
   return { state: 'unprotected', protection: Object.fromEntries(inherited), expires: true, own }

@@ -1,4 +1,4 @@
-/** Refuses to work for a group that discards failed jobs, on brokers that may not check that when a member joins. */
+/** Refuses to work for a group that discards failed jobs, on Apache Kafka, which does not check that when a member joins. */
 import { lograftLevelMin } from '../../src/protocol/apis/update-features.ts'
 import { describeFeatures, findFeatureLevel } from '../admin/admin-features.ts'
 import { BrokerRefused } from '../base/errors.ts'
@@ -6,8 +6,6 @@ import type { Cluster } from '../connection/cluster.ts'
 import { GroupConfigCache } from './group-configs.ts'
 import { needsDeadLetters, type ShareSettings } from './share-settings.ts'
 
-/** From this feature level on, every coordinator of lograft honors `needsDeadLetters`. */
-const brokersCheckSinceLevel = 10
 /** The level of Kafka's feature share.version that has dead letters. @source KIP-1191 */
 const deadLettersShareVersion = 2
 /** How long a new group config may take to reach every broker. */
@@ -28,18 +26,16 @@ export async function checkDeadLetters(cluster: Cluster, settings: ShareSettings
     throw noDeadLetterTopic(settings.groupId)
 }
 
-async function discardsFailed(cluster: Cluster, { groupId, topics }: ShareSettings): Promise<boolean> {
+async function discardsFailed(cluster: Cluster, { groupId }: ShareSettings): Promise<boolean> {
   const features = await describeFeatures(cluster, 'any')
-  const { level = 0, maxLevel = 0 } = findFeatureLevel(features) ?? {}
-  const mayBeQueue = level >= lograftLevelMin && topics.includes(groupId)
-  if (level >= brokersCheckSinceLevel || mayBeQueue) return false
+  // Every coordinator of lograft honors `needsDeadLetters` at the join.
+  if ((findFeatureLevel(features)?.level ?? 0) >= lograftLevelMin) return false
   const shareVersion = features.find(({ name }) => name === 'share.version')?.level ?? 0
   // Without share groups, the join fails with the better error.
   if (shareVersion < deadLettersShareVersion) return shareVersion > 0
   const configs = new GroupConfigCache(cluster, groupId)
   const found = await configs.read()
-  // A broker that supports feature level 10 checks the group at the join, even while the cluster is at a lower level.
-  if (found === null && maxLevel < brokersCheckSinceLevel) {
+  if (found === null) {
     throw new BrokerRefused(
       'GROUP_AUTHORIZATION_FAILED',
       `group ${groupId}`,
@@ -47,7 +43,7 @@ async function discardsFailed(cluster: Cluster, { groupId, topics }: ShareSettin
       'allow this user DescribeConfigs on the group, or pass discardFailed: true to skip this check',
     )
   }
-  if (found?.hasDeadLetterTopic !== false) return false
+  if (found.hasDeadLetterTopic) return false
   await cluster.scope.sleep(propagationMs)
   return (await configs.read())?.hasDeadLetterTopic !== true
 }

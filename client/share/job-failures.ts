@@ -1,5 +1,5 @@
 /** The work that follows the failure of a job: the call of `onFailure`, and then a retry delay or a dead letter. */
-import { attempt, type FailureDescription } from '../base/failure.ts'
+import type { FailureDescription } from '../base/failure.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { type FailedDelivery, reportFailure } from '../handlers/failure-hook.ts'
 import { handlerDefaults, retryDelayOf } from '../handlers/handler-settings.ts'
@@ -46,7 +46,6 @@ export class JobFailures {
     try {
       return retryDelayOf(this.#settings, lock.attempt)
     } catch (error) {
-      if (this.#rules.deadLetters?.isExtraRetry(lock) === true) return this.#previousRetryDelayMs(lock)
       this.#onInvalidDelay(error)
       return 0
     }
@@ -77,18 +76,5 @@ export class JobFailures {
       action,
     })
     return lock.failure
-  }
-
-  /**
-   * Logs a warning and returns the previous attempt's retry delay. Used when the application's `retryDelayMs` gives no
-   * delay before the last attempt. By default, current lograft brokers allow one more attempt than other brokers. A
-   * list of delays that was written for other brokers is therefore one entry short.
-   */
-  #previousRetryDelayMs({ attempt: failures }: RecordLock): number {
-    this.#cluster.delays.warn(
-      { groupId: this.#settings.groupId },
-      `share consumer: retryDelayMs has no valid delay after attempt ${failures} of ${failures + 1}, so the previous one applies; add a delay, or set deadLetter.deliveriesMax to ${failures}`,
-    )
-    return (failures > 1 ? attempt(() => retryDelayOf(this.#settings, failures - 1)) : undefined) ?? 0
   }
 }

@@ -58,18 +58,6 @@ export class ShareDeadLetters {
     return Math.min(this.#copies.deliveriesMax, (this.#configs.cached?.deliveryLimit ?? Infinity) - 1)
   }
 
-  /**
-   * Whether the application has set no attempt limit, and the record has exactly one attempt left. By default, current
-   * lograft brokers allow one more attempt than other brokers, so the application may not expect this last retry.
-   */
-  isExtraRetry(lock: RecordLock): boolean {
-    return (
-      lock.lease !== null &&
-      this.#options.deliveriesMax === undefined &&
-      lock.attempt === this.attemptsMaxOf(lock) - 1
-    )
-  }
-
   /** As `DeadLetters.write`. For a plain lock it also keeps the broker from writing a second dead letter. */
   async write(lock: RecordLock, failure: FailureDescription): Promise<boolean> {
     // After a lost lock the record comes again, unless this was the last delivery of a plain one.

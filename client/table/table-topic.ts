@@ -84,7 +84,7 @@ export class TableTopic {
         : Infinity
     } catch (error) {
       if (asKafkaError(error).code !== 'TOPIC_AUTHORIZATION_FAILED') throw error
-      // Apache Kafka and brokers of 0.10 require DescribeConfigs. Every further attempt would add a denial to their audit log.
+      // Apache Kafka requires DescribeConfigs. Every further attempt would add a denial to their audit log.
       this.#mayDescribeConfigs = false
       this.warn('its retention cannot be checked, because this user lacks DescribeConfigs on the topic')
     }

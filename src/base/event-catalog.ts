@@ -70,7 +70,7 @@ export const eventCatalog = {
     'broker.retired': ['info', 'The broker stops, because it was removed from the cluster.', 'To reuse the machine, start it with an empty data directory and a new id.'],
     'identity.unwritten': ['error', 'A disk id, a feature level or the response of a controller could not be saved in the data directory.', 'Check the disk.'],
     'feature.level.pending': ['info', "The broker supports a higher feature level than the cluster's.", '[Finalize it](../upgrades.md) when all brokers are upgraded.'],
-    'feature.level.raising': ['warn', 'The broker is not ready, because data of an older release has yet to be raised to level 9.', 'Start all brokers [with this release](../upgrades.md#from-older-releases).'],
+    'feature.level.raising': ['warn', 'The broker is not ready, because data of an older release has yet to be raised to level 10.', 'Start all brokers [with this release](../upgrades.md#from-older-releases).'],
     'feature.level.finalized': ['info', 'The feature level was raised. Older releases now refuse this data directory.'],
   },
   'Connections between brokers': {

@@ -458,7 +458,7 @@ export class LocalBroker implements Broker {
       isOutOfSpace: (id) => this.isOutOfSpace(id),
     })
     this.logCleaner = new LogCleaner({
-      clock, loopBudget, settings, image, memoryBytes, partitions, removalOffsets, recompressionThread, space, onEvent,
+      clock, loopBudget, settings, memoryBytes, partitions, removalOffsets, recompressionThread, space, onEvent,
       timeOf: (partition) => this.retention.timeOf(partition),
     })
     this.#reclaimer = new Reclaimer({

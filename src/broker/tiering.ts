@@ -5,7 +5,6 @@ import type { BrokerEvent } from '../base/event.ts'
 import { isTiered } from '../config/tiered-configs.ts'
 import { lazyModule } from '../io/lazy-module.ts'
 import type { TaskScope } from '../io/task-scope.ts'
-import { isEnabled } from '../machines/cluster/features.ts'
 import type { ClusterState } from '../machines/cluster/state.ts'
 import { peerCalls } from '../protocol/peer/call-kinds.ts'
 import type { RemoteTier, RemoteTierOptions, TieredCluster } from '../remote/remote-tier.ts'
@@ -79,7 +78,6 @@ export function tieredCluster(options: TieringOptions): TieredCluster {
     catchUp: () => commands.catchUp(),
     hasTopic: (topicId) => image.topics.byId(topicId) !== undefined,
     wasTiered: (topicId) => image.formerlyTiered.has(topicId),
-    recordsWaits: () => isEnabled(image, 'recordedWaits'),
     isController,
     expectsObjects: (topicId, index) => {
       const topic = image.topics.byId(topicId)

@@ -8,7 +8,6 @@ import { heapShares, type StateKind } from './heap-shares.ts'
 import { isKafkaOnly, kafkaOnlyFault, kafkaOnlyTlsFault } from './kafka-settings.ts'
 import { defaultKnobs, type Knobs } from './knobs.ts'
 import { type BufferShareName, memoryBudget } from './memory-budget.ts'
-import { retiredSettings } from './retired-settings.ts'
 import { type Row, unlimited } from './row.ts'
 import { parseScopedName, type ScopedName, scopedName } from './scoped-names.ts'
 import { type SettingName, type SettingValue, table, topicSettingDefaults } from './table.ts'
@@ -66,7 +65,7 @@ const aliases: ReadonlyMap<string, Alias> = new Map(
 )
 
 /** All names that `Settings.set` knows, for whoever looks for them in an environment. */
-export const settingNames: readonly string[] = [...Object.keys(table), ...aliases.keys(), ...retiredSettings]
+export const settingNames: readonly string[] = [...Object.keys(table), ...aliases.keys()]
 
 type NumberSettingName = {
   [N in SettingName]: SettingValue<N> extends number ? N : never
@@ -159,16 +158,14 @@ export class Settings {
   }
 
   #ignore(name: string, text: string, source: SettingSource): void {
-    if (!retiredSettings.has(name)) {
-      const misspelling = guardMisspelling(name)
-      if (misspelling !== null) throw invalidSetting(name, misspelling)
-      // Ignore unknown names in a file, which may be shared with other programs, unless they look like spelling
-      // mistakes.
-      const isForeign = source === 'file' && mostSimilar(name, settingNames) === null
-      if (!isKafkaOnly(name) && !isForeign) throw invalidSetting(name, `is not a setting${suggestion(name)}`)
-      const fault = kafkaOnlyFault(name, text)
-      if (fault !== null) throw invalidSetting(name, `'${text.trim()}' ${fault}`)
-    }
+    const misspelling = guardMisspelling(name)
+    if (misspelling !== null) throw invalidSetting(name, misspelling)
+    // Ignore unknown names in a file, which may be shared with other programs, unless they look like spelling
+    // mistakes.
+    const isForeign = source === 'file' && mostSimilar(name, settingNames) === null
+    if (!isKafkaOnly(name) && !isForeign) throw invalidSetting(name, `is not a setting${suggestion(name)}`)
+    const fault = kafkaOnlyFault(name, text)
+    if (fault !== null) throw invalidSetting(name, `'${text.trim()}' ${fault}`)
     this.#ignored.set(name, { text, isTaken: this.#ignored.get(name)?.isTaken ?? false })
   }
 

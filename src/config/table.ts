@@ -4,8 +4,7 @@
  * checking, DescribeConfigs and the documentation are derived from it.
  *
  * A row of `lograft.` needs an operator with a reason to change it, and says what that reason is. Other
- * values are constants next to the code that uses them, or knobs (knobs.ts) where tests vary them. The name
- * of a row that is removed goes to retired-settings.ts.
+ * values are constants next to the code that uses them, or knobs (knobs.ts) where tests vary them.
  */
 
 import { groupTable } from './group-table.ts'

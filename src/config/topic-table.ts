@@ -378,7 +378,7 @@ export const topicTable = {
       'auto',
       'Whether retention keeps the records from the oldest one on that is neither replayed nor dismissed. With auto, it does if the topic has ' +
         'errors.deadletterqueue.group.enable. A consumer sets true on the topic of its deadLetter option. It has no effect on a queue.',
-      { oneOf: ['auto', 'true', 'false'], refusedByBroker: { true: 'is for single topics' }, since: 10 },
+      { oneOf: ['auto', 'true', 'false'], refusedByBroker: { true: 'is for single topics' } },
     ),
   ),
   'log.preallocate': topic(

@@ -9,9 +9,8 @@ export const queueConfig = 'lograft.queue'
  */
 export const autoCreatedConfig = 'lograft.auto.created'
 
-/** The topic config that decides whether retention spares pending dead letters, and the level that has it. */
+/** The topic config that decides whether retention spares pending dead letters. */
 export const keepPendingConfig = 'lograft.dead.letters.keep'
-export const keepPendingSinceLevel = 10
 
 /** The topic configs that decide whether dead letters fit and stay. Whoever may write to the topic may describe them. */
 export const letterStorageConfigs: readonly string[] = [

@@ -43,10 +43,7 @@ export interface RemoteTierOptions {
 
 /** The cluster, once the broker has joined it. */
 export interface TieredCluster
-  extends Pick<
-    UploadContext,
-    'clusterId' | 'catchUp' | 'hasTopic' | 'recordsWaits' | 'snapshots' | 'wasTiered'
-  > {
+  extends Pick<UploadContext, 'clusterId' | 'catchUp' | 'hasTopic' | 'snapshots' | 'wasTiered'> {
   /** The open partitions. */
   partitions(): Iterable<TieredPartition>
   readonly isController: () => boolean
@@ -149,7 +146,6 @@ export class RemoteTier {
       snapshots: cluster.snapshots,
       totals: this.#totals,
       deleteDelayMs: () => settings.get('lograft.remote.delete.delay.ms'),
-      recordsWaits: () => cluster.recordsWaits(),
       hasTopic: (topicId) => cluster.hasTopic(topicId),
       catchUp: () => cluster.catchUp(),
       wasTiered: (topicId) => cluster.wasTiered(topicId),

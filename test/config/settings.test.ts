@@ -1,6 +1,5 @@
 import t from 'tap'
 import { fromEnvironment, parseProperties } from '../../src/config/properties.ts'
-import { retiredSettings } from '../../src/config/retired-settings.ts'
 import type { Row } from '../../src/config/row.ts'
 import { Settings } from '../../src/config/settings.ts'
 import { table } from '../../src/config/table.ts'
@@ -93,18 +92,6 @@ t.test("settings of Kafka's that mean nothing here are accepted and reported", a
   ])
   t.throws(() => settings.set('com.example.banner', 'hello', 'flag'), refusal(/is not a setting/))
   t.throws(() => settings.set('log.retention.mss', '1', 'file'), refusal(/did you mean 'log\.retention\.ms'/))
-})
-
-t.test('a retired setting is accepted with any value, and returned once for the report', async (t) => {
-  const settings = new Settings()
-  for (const name of retiredSettings) {
-    t.notOk(name in table, `${name} is either retired or in force`)
-    settings.set(name, 'anything', 'file')
-    settings.set(name, '1', 'dynamic')
-  }
-  t.strictSame(settings.takeIgnored(), [...retiredSettings])
-  settings.set([...retiredSettings][0] ?? '', '2', 'flag')
-  t.strictSame(settings.takeIgnored(), [])
 })
 
 t.test("Kafka's names with other units, and those of topic settings, set the same value", async (t) => {

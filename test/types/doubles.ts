@@ -1,6 +1,6 @@
 /**
- * Implements the client's interfaces, as the test doubles of applications do. The compiler checks this file against the
- * current types and those of earlier releases; it never runs.
+ * Implements the client's interfaces, as the test doubles of applications do. The compiler checks this file; it
+ * never runs.
  */
 import type {
   Consumer,

@@ -125,7 +125,7 @@ t.test('a new table chooses its form before it writes', { skip }, async (t) => {
   )
 })
 
-t.test("the changelog's step copies a topic into Confluent's form", { skip }, async (t) => {
+t.test("a typed consumer and producer copy a topic into Confluent's form", { skip }, async (t) => {
   const { cluster, old, now } = await setUp(t)
   await using writer = old.client.typed({ files: { key: old.blob(), value: old.blob() } }).producer()
   for (const sample of samples) await writer.send('files', sample, { key: sample, partition: 0 })

@@ -14,9 +14,10 @@ type Machine = typeof import('../../src/machines/cluster/features.ts') &
   typeof import('../../src/machines/cluster/state.ts') &
   typeof import('../../src/machines/cluster/stored-configs.ts')
 
-async function machineOf(checkout: string): Promise<Machine> {
+/** @param directory has the modules of `src`, with the `extension` in which the checkout runs them */
+async function machineOf(directory: string, extension: string): Promise<Machine> {
   const modules = ['features', 'group-configs', 'state', 'stored-configs'].map(
-    (name) => import(pathToFileURL(join(checkout, `build/src/machines/cluster/${name}.js`)).href),
+    (name) => import(pathToFileURL(join(directory, `machines/cluster/${name}${extension}`)).href),
   )
   return Object.assign({}, ...(await Promise.all(modules)))
 }
@@ -50,7 +51,8 @@ t.test(
   'both releases store the same configs at each common level',
   { skip: previousRelease.skip },
   async (t) => {
-    const [current, previous] = [await machineOf(root), await machineOf(previousRelease.directory)]
+    const current = await machineOf(join(root, 'src'), '.ts')
+    const previous = await machineOf(join(previousRelease.directory, 'build/src'), '.js')
     for (let level = current.baseLevel; level <= previous.newestLevel; level++) {
       const storedBy = (machine: Machine): string[] =>
         storedRows.flatMap((config) =>

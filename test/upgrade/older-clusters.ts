@@ -1,16 +1,17 @@
-/** What this build does with the cluster of a release below feature level 9, when it is stopped and when it runs. */
+/** What this build does with the cluster of a release below the base level, when it is stopped and when it runs. */
 import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
-import { baseLevel, newestLevel } from '../../src/machines/cluster/features.ts'
+import { baseLevel } from '../../src/machines/cluster/features.ts'
 import { whole } from '../support/whole.ts'
+import { levelOf } from '../testkit/embedded/stored-data.ts'
 import { lograft } from '../tools/cli/executable.ts'
 import { builds, executableOf, ReleaseCluster } from './release-cluster.ts'
 import type { Release } from './releases.ts'
 
 const values = Array.from({ length: 50 }, (_, n) => `${n}`)
-const wayForward = /cannot join.*stop all its brokers.*upgrade the cluster to 0\.10.*lograft cluster upgrade/s
+const wayForward = /cannot join.*run `lograft cluster upgrade` once all brokers run 0\.11.*stop all brokers/s
 const timeout = 240_000
 
 async function filledCluster(t: Test, { commit }: Release): Promise<ReleaseCluster> {
@@ -53,29 +54,28 @@ function filesIn(directory: string): Record<string, string> {
 
 export function testRaise(t: Test, release: Release): void {
   const { commit, skip } = release
-  t.test(`a stopped cluster of ${commit} is raised to level 9, whole`, { skip, timeout }, async (t) => {
-    const cluster = await filledCluster(t, release)
-    const { nodes, bootstrap } = cluster
-    await cluster.restartAll(builds.current)
-    await send(cluster, 'raised')
-    await checkReplicas(t, cluster, [...values, 'raised'])
-    t.strictSame(cluster.errors, [])
+  t.test(
+    `a stopped cluster of ${commit} is raised to level ${baseLevel}, whole`,
+    { skip, timeout },
+    async (t) => {
+      const cluster = await filledCluster(t, release)
+      const { nodes } = cluster
+      await cluster.restartAll(builds.current)
+      t.equal(await levelOf(cluster.client), baseLevel)
+      await send(cluster, 'raised')
+      await checkReplicas(t, cluster, [...values, 'raised'])
+      t.strictSame(cluster.errors, [])
 
-    await t.rejects(
-      cluster.restart(nodes[2]!, executableOf(commit)),
-      /identity\.json/,
-      'there is no way back',
-    )
-    await cluster.restart(nodes[2]!, builds.previous)
-    await send(cluster, 'rolled back')
-    await checkReplicas(t, cluster, [...values, 'raised', 'rolled back'])
-
-    await cluster.restart(nodes[2]!, builds.current)
-    t.match(await lograft(['cluster', 'upgrade', '--bootstrap', bootstrap]), {
-      code: 0,
-      stdout: `finalized feature level ${newestLevel} (was ${baseLevel})`,
-    })
-  })
+      await t.rejects(
+        cluster.restart(nodes[2]!, executableOf(commit)),
+        /identity\.json/,
+        'there is no way back',
+      )
+      await cluster.restart(nodes[2]!, builds.previous)
+      await send(cluster, 'rolled back')
+      await checkReplicas(t, cluster, [...values, 'raised', 'rolled back'])
+    },
+  )
 }
 
 /** @param running the release that runs the cluster, if it is later than the one that has founded it */
@@ -106,5 +106,13 @@ export function testRefusal(t: Test, founder: Release, running = founder): void 
 
     const newcomer = cluster.add(4, { executable: builds.current, join: cluster.peerOf(1) })
     await t.rejects(newcomer.start(), wayForward, 'a new broker is told the same')
+    if (running.level < baseLevel) return
+
+    t.match(await lograft(['cluster', 'upgrade', '--bootstrap', cluster.bootstrap]), {
+      code: 0,
+      stdout: `finalized feature level ${baseLevel} (was ${founder.level})`,
+    })
+    await cluster.restart(node, builds.current)
+    await checkReplicas(t, cluster, sent)
   })
 }

@@ -1,7 +1,7 @@
 // @needs previous linux
 // @slow restarts three brokers several times
 // @release
-/** The changelog's steps for a running cluster of 0.10 whose peer port is off loopback. */
+/** A running cluster whose peer port is off loopback is secured while it is upgraded. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
@@ -13,9 +13,8 @@ import { addressOf, enterOwnNetwork } from '../support/own-network.ts'
 import { startProcessCluster } from '../support/process-cluster.ts'
 import { executable } from '../support/processes.ts'
 import { until } from '../support/until.ts'
-import { release } from './releases.ts'
+import { previousRelease as old } from './releases.ts'
 
-const old = release('5a5c1411')
 const skip = old.skip || (await enterOwnNetwork())
 const timeout = 600_000
 t.setTimeout(timeout)
@@ -27,7 +26,7 @@ function saved(name: string, content: string): string {
 }
 const secret = { 'lograft.peer.secret.file': saved('secret', 'known to the brokers only') }
 
-/** Starts a cluster of 0.10. Each `roll` restarts its brokers with this build, and writes while each is down. */
+/** Starts a cluster of the previous release. Each `roll` restarts its brokers with this build, and writes while each is down. */
 async function startOld(t: Test, settings: Settings, clientOptions: Partial<ClientOptions> = {}) {
   const cluster = await startProcessCluster(
     {
@@ -69,27 +68,17 @@ async function startOld(t: Test, settings: Settings, clientOptions: Partial<Clie
     cluster.nodes
       .flatMap(({ events }) => events)
       .filter(({ event, msg }) => event.startsWith('security.') && msg.includes('port for other brokers'))
-  return { cluster, roll, checkRecords, peerWarnings }
+  return { roll, checkRecords, peerWarnings }
 }
 
 t.test('an open cluster gets a secret', { skip, timeout }, async (t) => {
-  const { cluster, roll, checkRecords, peerWarnings } = await startOld(t, {})
-  const node = cluster.node(1)
-  await node.stop()
-  node.configure({ executable })
-  await t.rejects(cluster.start(1), /does not authenticate.*lograft.peer.secret.mode/)
+  const { roll, checkRecords, peerWarnings } = await startOld(t, { 'lograft.peer.allow.anonymous': true })
   await roll({ ...secret, 'lograft.peer.secret.mode': 'allow' })
   await roll({ ...secret, 'lograft.peer.secret.mode': 'prefer' })
   await until('every broker warns', () => peerWarnings().length === 3)
   await roll(secret)
   await checkRecords()
   t.strictSame(peerWarnings(), [])
-})
-
-t.test('an open cluster behind a firewall stays open', { skip, timeout }, async (t) => {
-  const { roll, checkRecords } = await startOld(t, {})
-  await roll({ 'lograft.peer.allow.anonymous': true })
-  await checkRecords()
 })
 
 t.test('a cluster whose listeners all have TLS encrypts its replication', { skip, timeout }, async (t) => {
@@ -99,11 +88,14 @@ t.test('a cluster whose listeners all have TLS encrypts its replication', { skip
     listeners: 'SSL://:0',
     'ssl.keystore.location': saved('broker.pem', key + cert),
   }
-  const { roll, checkRecords, peerWarnings } = await startOld(t, settings, { tls: { ca } })
-  await roll({ 'lograft.peer.tls.mode': 'allow' })
+  const { roll, checkRecords, peerWarnings } = await startOld(
+    t,
+    { ...settings, 'lograft.peer.tls.mode': 'allow' },
+    { tls: { ca } },
+  )
   await roll({ 'lograft.peer.tls.mode': 'prefer' })
   await until('every broker warns', () => peerWarnings().length === 3)
-  await roll({})
+  await roll({ 'lograft.peer.tls.mode': 'require' })
   await checkRecords()
   t.strictSame(peerWarnings(), [])
 })

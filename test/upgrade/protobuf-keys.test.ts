@@ -114,7 +114,7 @@ t.test('a table of events continues from its snapshots, and from all of its even
   }
 })
 
-t.test("the changelog's steps keep the keys of any other topic, or convert them", { skip }, async (t) => {
+t.test('writeDefaults keeps the keys of any other topic, and a copy converts them', { skip }, async (t) => {
   const cluster = await clusterFor(t, { http: true })
   const { client, typed } = connect(t, current, cluster)
   const configs = { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': '86400000' }

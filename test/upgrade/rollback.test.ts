@@ -1,6 +1,6 @@
 // @needs previous
 // @release
-/** Before an upgrade is finalized, this build already writes hint files and the owner of a producer snapshot. */
+/** Each release opens the producer snapshots and hint files that the other has left, also during a repair. */
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
@@ -93,7 +93,7 @@ t.test(
       60_000,
     )
     await writeAndCheck('rolled back with damage')
-    // The previous release does not maintain the hint, so one that it leaves in place may name an intact segment.
+    // A hint that was left in place may name an intact segment.
     writeFileSync(hintPath(), hint)
     await cluster.restartAll(builds.current)
     await until('the outdated hint is removed', () => !existsSync(hintPath()), 60_000)

@@ -1,6 +1,5 @@
 /** Which topics get more replicas as the cluster grows. Pure. docs/internals/replicas.md#the-balancer has the reasons. */
 import { countHosts } from '../../base/hosts.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
 import { type ClusterState, fullFactor, openBrokers, type Topic } from '../../machines/cluster/state.ts'
 import type { GrowthState } from '../../protocol/apis/describe-balancer.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
@@ -31,10 +30,10 @@ export function needsGrowth(topic: Topic): boolean {
   return hasUnchosenFactor(topic) && hasShortPartition(topic)
 }
 
-/** Whether the feature level and the hosts that run allow growth. */
+/** Whether the hosts that run allow growth. */
 export function canGrow(image: Readonly<ClusterState>, isRunning: (broker: number) => boolean): boolean {
   const running = openBrokers(image).filter(({ id }) => isRunning(id))
-  return isEnabled(image, 'replicaGrowth') && countHosts(running) >= fullFactor
+  return countHosts(running) >= fullFactor
 }
 
 /**

@@ -2,7 +2,6 @@
 import { Refused } from '../../base/errors.ts'
 import { countHosts } from '../../base/hosts.ts'
 import type { Settings } from '../../config/settings.ts'
-import { isEnabled } from '../../machines/cluster/features.ts'
 import { type ClusterState, fullFactor, openBrokers } from '../../machines/cluster/state.ts'
 import { schemasTopicName } from '../../protocol/schemas-topic.ts'
 import { isSnapshotsTopic, snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
@@ -62,10 +61,7 @@ function unchosenFactor(image: Readonly<ClusterState>): Factor {
   return { replicationFactor: Math.min(fullFactor, Math.max(1, usableHosts(image))), isDefaultFactor: true }
 }
 
-/**
- * The hosts that a new topic is sized for. Below the feature level of growth, a lowered factor would be permanent. Draining
- * brokers then count too, so that a topic that does not fit without them is refused.
- */
+/** The hosts that a new topic is sized for. */
 export function usableHosts(image: Readonly<ClusterState>): number {
-  return countHosts(isEnabled(image, 'replicaGrowth') ? openBrokers(image) : image.brokers.values())
+  return countHosts(openBrokers(image))
 }

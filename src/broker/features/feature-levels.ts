@@ -26,7 +26,8 @@ export class FeatureLevels implements LocalLevels {
 
   constructor(options: FeatureLevelsOptions) {
     this.#options = options
-    this.maxLevel = Math.min(newestLevel, options.settings.knobs.featureLevelMax)
+    const { featureLevelMax } = options.settings.knobs
+    this.maxLevel = Number.isFinite(featureLevelMax) ? featureLevelMax : newestLevel
     assert(this.maxLevel >= baseLevel, `featureLevelMax is at least ${baseLevel}`)
   }
 

@@ -68,9 +68,9 @@ export class Raise {
     this.#refuseStart(
       new DataFolderRefused(
         `${peer} runs a release or a feature level that this broker cannot join, so ${dataDirectory.path} was not ` +
-          `upgraded. If the cluster is below feature level ${baseLevel}, stop all its brokers and start them with this ` +
-          'release. To avoid downtime, start this broker with its earlier release again, upgrade the cluster to 0.10, ' +
-          'and run `lograft cluster upgrade` first (see docs/upgrades.md)',
+          `upgraded. If the cluster is below feature level ${baseLevel}, start this broker with its earlier release again, ` +
+          'and run `lograft cluster upgrade` once all brokers run 0.11. If downtime is acceptable, stop all brokers ' +
+          'instead, and start them with this release (see docs/upgrades.md)',
       ),
     )
   }

@@ -17,8 +17,6 @@ import type { WorkerThread } from '../../io/worker-thread.ts'
 import type { Clock } from '../../io/world.ts'
 import type { CompactionBacklog, CompactionLimits, MalformedBatches } from '../../log/compaction/options.ts'
 import type { AgedSegment } from '../../log/segment/summary.ts'
-import { featureLevels, isEnabled } from '../../machines/cluster/features.ts'
-import type { ClusterState } from '../../machines/cluster/state.ts'
 import { describeHolders } from '../../protocol/compaction-holders.ts'
 import type { RecompressionOutcome, RecompressionTask } from '../../records/recompression-thread.ts'
 import type { SpaceState } from '../../replica/replica-space.ts'
@@ -39,7 +37,6 @@ export interface LogCleanerOptions extends CompactionPacerOptions {
   readonly timeOf: (partition: Partition) => PartitionTime
   readonly loopBudget: Pick<LoopBudget, 'nextTurn' | 'yieldIfSpent'>
   readonly settings: Settings
-  readonly image: Readonly<ClusterState>
   /** The memory that this process may use. */
   readonly memoryBytes: number
   readonly partitions: Pick<HostedPartitions, 'all'>
@@ -259,7 +256,7 @@ export class LogCleaner extends BackgroundLoop {
 
   /** Runs one round of compaction on a partition. Resolves with whether anything was compacted. */
   async #clean(partition: Partition): Promise<boolean> {
-    const { clock, image, recompressionThread, onEvent } = this.#options
+    const { clock, recompressionThread, onEvent } = this.#options
     const { name, replica } = partition
     const startMs = clock.monotonic()
     const { deleteRetentionMs } = partition.settings
@@ -274,8 +271,6 @@ export class LogCleaner extends BackgroundLoop {
         expiryTimeOf,
         deleteRetentionMs,
         removalOffset: this.#options.removalOffsets.of(partition).offset,
-        removesKeyless: !keepsKeylessRecords(image),
-        storesMarkerBytes: isEnabled(image, 'markerBytes'),
         keyMapBytesMax: this.memoryUse.bytesMax,
         onKeyMap: (bytes) => {
           this.#keyMapBytes = bytes
@@ -358,14 +353,6 @@ export class LogCleaner extends BackgroundLoop {
     await this.scope.sleepUntilChanged(this.#busyUntilMs - nowMs, rate)
     this.#busyUntilMs = Math.min(this.#busyUntilMs, clock.monotonic())
   }
-}
-
-/** Replicas must agree, so records without a key stay only once no broker of the cluster would remove them. */
-function keepsKeylessRecords(image: Readonly<ClusterState>): boolean {
-  return (
-    isEnabled(image, 'keylessRecords') ||
-    [...image.brokers.values()].every(({ maxLevel }) => maxLevel >= featureLevels.keylessRecords)
-  )
 }
 
 /**

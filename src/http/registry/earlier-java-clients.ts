@@ -1,6 +1,6 @@
 /**
  * Java clients such as Confluent's 5.5 fail on a field that they do not know. Confluent's registry sends newer fields
- * only to clients that ask for them with a header. lograft sends them to all others too, as its releases always have.
+ * only to clients that ask for them with a header. lograft sends them to all others too.
  */
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 

@@ -17,7 +17,7 @@ import { visitRecords } from './record-fields.ts'
 export interface BatchFilterOptions
   extends Pick<
     CompactionOptions,
-    'expiryTimeOf' | 'deleteRetentionMs' | 'boundOffset' | 'removalOffset' | 'removesKeyless' | 'budget'
+    'expiryTimeOf' | 'deleteRetentionMs' | 'boundOffset' | 'removalOffset' | 'budget'
   > {
   readonly offsets: OffsetMap
   /** The exclusive end of the dirty records whose keys are in `offsets`. Records at and above it are kept. */
@@ -137,7 +137,7 @@ export class BatchFilter {
   }
 
   async #retained(buffer: Buffer, at: number, records: Buffer): Promise<Retained> {
-    const { offsets, endOffset, removesKeyless = false, budget } = this.#options
+    const { offsets, endOffset, budget } = this.#options
     const baseOffset = batch.baseOffset(buffer, at)
     const baseTimestamp = batch.baseTimestamp(buffer, at)
     const runs: number[] = []
@@ -149,11 +149,10 @@ export class BatchFilter {
       const offset = baseOffset + record.offsetDelta
       const isRetained =
         offset >= endOffset ||
-        (keyFrom < 0
-          ? !removesKeyless
-          : !offsets.isReplaced(records, keyFrom, keyEnd, offset) &&
-            // Keep the tombstone while a malformed batch may hold its key, which would otherwise come back.
-            (hasValue || this.malformed !== null || !this.mayRemove(buffer, at, offset)))
+        keyFrom < 0 ||
+        (!offsets.isReplaced(records, keyFrom, keyEnd, offset) &&
+          // Keep the tombstone while a malformed batch may hold its key, which would otherwise come back.
+          (hasValue || this.malformed !== null || !this.mayRemove(buffer, at, offset)))
       if (!isRetained) return
       count++
       maxTimestamp = Math.max(maxTimestamp, baseTimestamp + record.timestampDelta)

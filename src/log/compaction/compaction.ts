@@ -131,7 +131,7 @@ export class LogCompaction {
       await this.#log.swap.sync()
       if (cleanEnd > range.from) await this.storeCleanOffset(cleanEnd)
       this.#heldOffset = round.heldOffset
-      this.#noteMarkerBytes(round.markerBytes, options)
+      this.#noteMarkerBytes(round.markerBytes)
       const result = { ...round.totals, cleanOffset: cleanEnd, isComplete: cleanEnd >= range.end }
       return round.malformed === null ? result : { ...result, malformed: round.malformed }
     } catch (error) {
@@ -143,11 +143,11 @@ export class LogCompaction {
   }
 
   /** Stores the size too, because a quiet log may see a restart between any two rounds. @throws Faulted */
-  #noteMarkerBytes(bytes: number, { storesMarkerBytes = false }: CompactionOptions): void {
+  #noteMarkerBytes(bytes: number): void {
     const hasChanged = bytes !== this.#markerBytes
     this.#markerBytes = bytes
     try {
-      if (hasChanged && storesMarkerBytes) writeCleanerOffset(this.#context, bytes, markerBytesName)
+      if (hasChanged) writeCleanerOffset(this.#context, bytes, markerBytesName)
     } catch (error) {
       if (!(error instanceof OutOfResources)) throw error
     }

@@ -52,10 +52,6 @@ export interface CompactionOptions extends CompactionLimits {
    * the log has no other replica.
    */
   readonly removalOffset?: number
-  /** Removes the records that have no key, as replicas below feature level 10 do. */
-  readonly removesKeyless?: boolean
-  /** Whether the feature level allows the file `marker-bytes`. */
-  readonly storesMarkerBytes?: boolean
   /** The most memory for the map of keys, 32 bytes for each (`log.cleaner.dedupe.buffer.size`). */
   readonly keyMapBytesMax: number
   /** Called with the size of that map when it is allocated. */

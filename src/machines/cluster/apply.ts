@@ -10,7 +10,6 @@ export function applyClusterChange(state: ClusterState, change: ClusterChange): 
   switch (change.type) {
     case 'clusterFormed':
       state.clusterId = change.clusterId
-      state.foundingLevel = change.foundingLevel ?? state.foundingLevel
       return
     case 'aclsCreated':
       for (const acl of change.acls) state.acls.add(acl)

@@ -54,10 +54,7 @@ export function registerBroker(state: Readonly<ClusterState>, command: Command<'
   const changes: ClusterChange[] = []
   const clusterId = state.clusterId === '' ? freshClusterId : state.clusterId
   if (state.clusterId === '') {
-    changes.push(
-      { type: 'clusterFormed', clusterId, foundingLevel: maxLevel },
-      { type: 'levelFinalized', level: maxLevel },
-    )
+    changes.push({ type: 'clusterFormed', clusterId }, { type: 'levelFinalized', level: maxLevel })
   }
   const history = diskHistoryOf(state, isRevocable ? known : undefined)
   if (

@@ -19,7 +19,7 @@ import {
 } from './state.ts'
 
 export type ClusterChange =
-  | { readonly type: 'clusterFormed'; readonly clusterId: string; readonly foundingLevel?: number }
+  | { readonly type: 'clusterFormed'; readonly clusterId: string }
   | { readonly type: 'aclsCreated'; readonly acls: readonly Acl[] }
   | { readonly type: 'aclsDeleted'; readonly acls: readonly Acl[] }
   | { readonly type: 'levelFinalized'; readonly level: number }
@@ -144,12 +144,8 @@ export function factorSourceOf(text: string): { factorSource?: FactorSource } {
 const same = <T>(fields: T): T => fields
 
 export const clusterChanges = changeCodec<ClusterChange>({
-  clusterFormed: {
-    kind: 1,
-    layout: layout({ clusterId: string, foundingLevel: int16.tag(0) }, v0),
-    toWire: same,
-    fromWire: ({ clusterId, foundingLevel }) => ({ clusterId, ...(foundingLevel > 0 && { foundingLevel }) }),
-  },
+  // Stored entries may have the tag 0.
+  clusterFormed: { kind: 1, layout: layout({ clusterId: string }, v0), toWire: same, fromWire: same },
   brokerRegistered: { kind: 2, layout: layout(registrationShape, v0), toWire: same, fromWire: same },
   topicCreated: {
     kind: 3,

@@ -140,7 +140,7 @@ export type ClusterCommand =
       readonly index: number
       /** The new replicas, the preferred leader first; null cancels the reassignment in progress. */
       readonly replicas: readonly number[] | null
-      /** Refuses a change of the replication factor (KIP-860). Controllers below feature level 10 ignore it. */
+      /** Refuses a change of the replication factor (KIP-860). */
       readonly keepsFactor?: boolean
     }
   /** Sent by the partition's leader, once a majority has confirmed that it can continue without these members. */

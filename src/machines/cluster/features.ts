@@ -30,23 +30,12 @@ export const featureLevels = {
   promptRetention: 6,
   /** The file `segments`, with which a start after a crash skips a log's closed segments. */
   segmentLists: 8,
-
-  /** A topic records whether its replication factor was chosen, and the balancer raises one that was not. */
-  replicaGrowth: 10,
-  /** Compaction keeps the records that have no key. */
-  keylessRecords: 10,
-  /** The file `marker-bytes`, which tells how much of a compacted log consists of transaction markers. */
-  markerBytes: 10,
-  /** The object store records how long the objects of a deleted topic, or of ended tiering, have waited for deletion. */
-  recordedWaits: 10,
-  /** A group records that it has lost offsets with their topic. */
-  forgottenCommits: 10,
 } as const
 
 export type Feature = keyof typeof featureLevels
 
 /** The lowest level at which a broker serves. Older data is raised to it at its first start (broker/features/raise.ts). */
-export const baseLevel = 9
+export const baseLevel = 10
 
 export const newestLevel = 10
 

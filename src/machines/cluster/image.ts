@@ -68,7 +68,7 @@ const imageLayout = layout(
     deletedTopics: array(uuid).since(3).ignorable,
     formerlyTiered: array(uuid).tag(0),
     epochFloors: array({ name: string, epoch: int32 }).tag(2),
-    foundingLevel: int16.tag(1),
+    // Stored images may have the tag 1.
     copyStates: copiesChangeShape.states.tag(10),
     migrations: copiesChangeShape.migrations.tag(11),
   },
@@ -112,7 +112,6 @@ export const clusterImage = {
         epochFloors: [...state.epochFloors].map(([name, epoch]) => ({ name, epoch })),
         formerlyTiered: [...state.formerlyTiered],
         finalizedLevel: state.finalizedLevel,
-        foundingLevel: state.foundingLevel,
         quotas: state.quotas.all(),
         copyStates,
         migrations,
@@ -128,7 +127,6 @@ export const clusterImage = {
     state.acls = new AclIndex(fields.acls.map(decodeAcl))
     state.clusterId = fields.clusterId
     state.finalizedLevel = fields.finalizedLevel
-    state.foundingLevel = fields.foundingLevel
     for (const broker of fields.brokers) state.brokers.set(broker.id, broker)
     for (const {
       name,

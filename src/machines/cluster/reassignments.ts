@@ -9,7 +9,6 @@ import { sharingHost } from '../../base/hosts.ts'
 import { brokerOf, incarnationMax, memberOf, memberOn } from '../../base/member.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand } from './commands.ts'
-import { isEnabled } from './features.ts'
 import { checkReplicas } from './placement.ts'
 import {
   type ClusterState,
@@ -62,8 +61,7 @@ export function reassignPartition(
   }
 
   const { changes } = placed(command, reassigned(placement, { id: 0, from, to, isRepair: false }), true)
-  const isChoice =
-    replicas !== null && isEnabled(state, 'replicaGrowth') && endsGrowth(topic, index, replicas)
+  const isChoice = replicas !== null && endsGrowth(topic, index, replicas)
   return { changes: isChoice ? [{ type: 'factorChosen', id: topicId }, ...changes] : changes, reply: null }
 }
 

@@ -13,8 +13,6 @@ export interface ClusterState {
   clusterId: string
   /** The finalized feature level (features.ts); 0 in a cluster that has never finalized one. */
   finalizedLevel: number
-  /** The level at which the cluster began; 0 for a level below 6. Only brokers below level 10 read it, for their delete delay. */
-  foundingLevel: number
   readonly brokers: Map<number, RegisteredBroker>
   readonly topics: Topics
   acls: AclIndex
@@ -277,7 +275,6 @@ export function emptyClusterState(): ClusterState {
   return {
     clusterId: '',
     finalizedLevel: 0,
-    foundingLevel: 0,
     brokers: new Map(),
     topics: new Topics(),
     acls: new AclIndex(),
@@ -338,7 +335,6 @@ export function replaceClusterState(target: ClusterState, source: ClusterState):
   target.copies = source.copies
   target.clusterId = source.clusterId
   target.finalizedLevel = source.finalizedLevel
-  target.foundingLevel = source.foundingLevel
   target.scram = source.scram
   target.nextProducerId = source.nextProducerId
   target.nextReassignmentId = source.nextReassignmentId

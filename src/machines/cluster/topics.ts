@@ -7,7 +7,6 @@ import { snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 import { topicNameFault } from '../../protocol/topic-name.ts'
 import type { ClusterChange } from './changes.ts'
 import type { ClusterCommand, CreatedTopic } from './commands.ts'
-import { isEnabled } from './features.ts'
 import { checkAssignment, place } from './placement.ts'
 import { afterTopicRemovals } from './protected-topics.ts'
 import { keepsSnapshots, snapshotsTopicCreated } from './snapshots-topics.ts'
@@ -64,7 +63,7 @@ export function createTopic(
     name: command.name,
     id: command.freshId,
     placements,
-    ...(isEnabled(state, 'replicaGrowth') && { factorSource }),
+    factorSource,
   }
   const changes: ClusterChange[] = [
     {

@@ -5,7 +5,7 @@ import { api, array, bool, int16, int32, string } from '../notation.ts'
  *
  *     growing   the balancer is adding replicas, or is about to
  *     blocked   the balancer cannot add them, and its explanation says why
- *     waiting   the cluster lacks three running hosts, or feature level 10
+ *     waiting   the cluster lacks three running hosts
  *     kept      it was created below that level, so its factor may have been chosen, and stays
  */
 export type GrowthState = 'growing' | 'blocked' | 'waiting' | 'kept'

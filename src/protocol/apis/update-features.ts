@@ -4,7 +4,7 @@ import { api, array, bool, int8, int16, int32, string } from '../notation.ts'
 export const levelFeatureName = 'lograft.version'
 
 /** The lowest level of that feature at which the client relies on lograft's additions to Kafka. */
-export const lograftLevelMin = 9
+export const lograftLevelMin = 10
 
 /**
  * Changes the levels of features that the whole cluster has agreed on.

@@ -28,6 +28,6 @@ export const balancerCalls = {
     },
   }),
 
-  /** To the controller, from feature level 10 on: whether growth is among the things that its balancer cannot do. */
+  /** To the controller: whether growth is among the things that its balancer cannot do. */
   growth: peerCall({ kind: 175, timeoutMs: 1000, request: {}, response: { isBlocked: bool } }),
 } as const

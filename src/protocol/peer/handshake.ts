@@ -73,7 +73,7 @@ export const welcome = layout(
     frameBytesMax: int32,
     nonce: bytes,
     ...levels,
-    /** Always true. Release 0.10 forwards nothing without it. */
+    /** Always true. The field is part of a released layout. */
     acceptsForwarded: bool.tag(2),
     ...standing,
     runId,

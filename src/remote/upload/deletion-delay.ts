@@ -8,7 +8,7 @@ import type { SavedWait } from '../manifest-copy.ts'
 import { DeleteWait } from './expiries.ts'
 import type { UploadContext } from './tiered-partition.ts'
 
-type DelayContext = Pick<UploadContext, 'store' | 'world' | 'clusterId' | 'deleteDelayMs' | 'recordsWaits'>
+type DelayContext = Pick<UploadContext, 'store' | 'world' | 'clusterId' | 'deleteDelayMs'>
 
 export const isDelayRecord = (key: string): boolean => parseRecord(key) !== null
 
@@ -48,7 +48,7 @@ export class DeletionDelay {
     this.#wait ??= await this.#load()
     const { step, saved } = this.#wait
     if (step === null) return false
-    if (this.#context.recordsWaits()) await this.#record(saved)
+    await this.#record(saved)
     this.#savedStep = step
     return true
   }

@@ -173,13 +173,12 @@ export class OwnHistory {
 
   /**
    * Continues the delete delay that a previous leader has recorded in its copy of the manifest. A leader that could not
-   * record it has left only an empty copy, and the delay then restarts. Where other histories exist and delays are
-   * recorded, an empty copy is normal and restarts nothing.
+   * record it has left only an empty copy, and the delay then restarts. Where other histories exist, an empty copy is
+   * normal and restarts nothing.
    */
   #resumeDropped(): void {
     const copy = this.#own.at(-1)?.copy
-    const mayHaveUnrecordedWait =
-      this.#hasEnded && (this.#others.length === 0 || !this.#context.recordsWaits())
+    const mayHaveUnrecordedWait = this.#hasEnded && this.#others.length === 0
     if (copy?.writer?.dropped !== undefined) this.#dropped.resume(copy.writer.dropped)
     else if (copy && mayHaveUnrecordedWait && copy.writer?.id !== this.#writerId)
       this.#dropped.resume({ atMs: this.#context.world.clock.now(), waitedMs: 0 })
@@ -344,8 +343,7 @@ export class OwnHistory {
       this.#dropped.begin()
     }
     const source = this.#source
-    const dropped = this.#dropped.isRunning &&
-      this.#context.recordsWaits() && { dropped: this.#dropped.saved }
+    const dropped = this.#dropped.isRunning && { dropped: this.#dropped.saved }
     const writer = { history, id: this.#writerId, ...expiries, ...dropped }
     const topic = { topicName, partitions: placements.length, configs: Object.fromEntries(configs) }
     const copy = { ...this.#name, ...topic, manifest, writer }

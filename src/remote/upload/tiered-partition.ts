@@ -86,8 +86,6 @@ export interface UploadContext {
   readonly totals: { uploadedBytes: number; uploadedObjects: number; removedObjects: number }
   /** How long expired objects are kept. */
   readonly deleteDelayMs: () => number
-  /** Whether the feature level allows a `SavedWait` in the store. Otherwise a successor begins the wait again. */
-  recordsWaits(): boolean
   hasTopic(topicId: string): boolean
   /** Resolves when the topics' configs include every change that was decided before. @throws Refused */
   catchUp(): Promise<void>

@@ -19,7 +19,7 @@ import type { UploadContext } from './tiered-partition.ts'
 
 type DeletionContext = Pick<
   UploadContext,
-  'store' | 'world' | 'clusterId' | 'noticeMs' | 'deleteDelayMs' | 'recordsWaits' | 'totals' | 'onEvent'
+  'store' | 'world' | 'clusterId' | 'noticeMs' | 'deleteDelayMs' | 'totals' | 'onEvent'
 >
 
 export interface DeletedTopics {

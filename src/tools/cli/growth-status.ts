@@ -40,18 +40,15 @@ export function growthStatusOf(
   }
 }
 
-/**
- * @param isEnabled whether the feature level allows growth. Topics then wait only in the view of a broker that has yet
- *   to hear of a running host
- */
-export function growthProblemsOf({ growing, waiting }: GrowthStatus, isEnabled: boolean): string[] {
-  const topics = growing.length + (isEnabled ? waiting.length : 0)
+/** With three hosts, topics wait only in the view of a broker that has yet to hear of a running host. */
+export function growthProblemsOf({ growing, waiting }: GrowthStatus): string[] {
+  const topics = growing.length + waiting.length
   return topics === 0 ? [] : [`${count(topics, 'topic')} still growing to three replicas`]
 }
 
-/** @param namesMax the limit on topics in each line @param isEnabled whether the feature level allows growth */
-export function growthLines(status: GrowthStatus, isEnabled: boolean, namesMax: number): string[] {
-  const { growing, blocked, waiting, controllerCandidates } = status
+/** @param namesMax the limit on topics in each line */
+export function growthLines(status: GrowthStatus, namesMax: number): string[] {
+  const { growing, blocked, controllerCandidates } = status
   // A rebalance of a topic includes its snapshots.
   const kept = [
     ...new Set(status.kept.map((name) => (isSnapshotsTopic(name) ? topicOfSnapshots(name) : name))),
@@ -66,7 +63,6 @@ export function growthLines(status: GrowthStatus, isEnabled: boolean, namesMax: 
   return [
     ...line('growing to three replicas', growing),
     ...line('CANNOT GROW TO THREE REPLICAS while the balancer is blocked', blocked),
-    ...(isEnabled ? [] : line('fewer than three replicas until `lograft cluster upgrade`', waiting)),
     ...line('fewer than three replicas', kept),
     ...(kept.length === 0 ? [] : [`  ${raise} adds the others`]),
     ...(controllerCandidates.length === 0

@@ -1,7 +1,10 @@
 // @slow
 /** Topics whose replication factor nobody has chosen grow to three replicas, although the balancer is off. */
 import t from 'tap'
-import { featureLevels, newestLevel } from '../../../src/machines/cluster/features.ts'
+import type { ClusterChange } from '../../../src/machines/cluster/changes.ts'
+import { cluster as metadata } from '../../../src/machines/cluster/cluster.ts'
+import type { ClusterState } from '../../../src/machines/cluster/state.ts'
+import { method } from '../../sim/bugs/patch.ts'
 import { values } from '../../support/simulated-cluster.ts'
 import { BalancedCluster, type BalancedClusterOptions } from './balanced-cluster.ts'
 
@@ -186,23 +189,24 @@ t.test('a new topic on two hosts has a copy on each, and grows with the third ho
   }),
 )
 
-t.test("after an upgrade the brokers' own topics grow, and a stored user topic keeps its factor", (t) =>
-  run({ settings: { featureLevelMax: featureLevels.replicaGrowth - 1 } }, async (cluster) => {
-    const { sim } = cluster
+t.test("after an upgrade the brokers' own topics grow, and a stored user topic keeps its factor", (t) => {
+  // Topics from below feature level 10 do not record who has chosen their factor.
+  const forgetSources = method(metadata, 'apply', (apply) => (state: ClusterState, change: ClusterChange) => {
+    apply(state, change)
+    for (const topic of state.topics.all()) delete topic.factorSource
+  })
+  t.teardown(forgetSources())
+  return run({}, async (cluster) => {
     await create(cluster, 'orders')
     await create(cluster, '_schemas')
     await createGroupsTopic(cluster)
-    await sim.stop(1)
-    for (const machine of sim.machines) machine.featureLevelMax = Infinity
-    await cluster.start(1, 2, 3)
-    await sim.pass(idleMs)
     t.strictSame(await states(cluster), {
       orders: 'kept',
       _schemas: 'waiting',
       __consumer_offsets: 'waiting',
     })
-    await cluster.admin((admin) => admin.updateFeatures({ 'lograft.version': newestLevel }))
+    await cluster.start(2, 3)
     await untilGrown(cluster)
     t.strictSame(await factors(cluster), { orders: '1', _schemas: '3', __consumer_offsets: '3,3' })
-  }),
-)
+  })
+})

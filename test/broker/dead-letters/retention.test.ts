@@ -82,17 +82,15 @@ t.test("a consumer's dead letters are whole and stay, unless their topic opts ou
   t.strictSame(await copies(), [[true], [], []])
 })
 
-for (const featureLevelMax of [9, 10]) {
-  t.test(`at level ${featureLevelMax}, a job outlasts its original if its group names only a topic`, (t) =>
-    Queue.run({ settings: { featureLevelMax } }, async (queue) => {
-      await queue.createTarget()
-      await queue.send(1)
-      const worker = queue.work()
-      await queue.letters(1)
-      await worker.close()
-      await queue.client.admin().deleteRecords([{ topic: 'jobs', partition: 0, before: 'end' }])
-      t.strictSame(await command(queue.client, {}, target), ['replayed'])
-      t.strictSame(await valuesOf(queue.client, 'jobs'), ['job'])
-    }),
-  )
-}
+t.test('a job outlasts its original if its group names only a topic', (t) =>
+  Queue.run({}, async (queue) => {
+    await queue.createTarget()
+    await queue.send(1)
+    const worker = queue.work()
+    await queue.letters(1)
+    await worker.close()
+    await queue.client.admin().deleteRecords([{ topic: 'jobs', partition: 0, before: 'end' }])
+    t.strictSame(await command(queue.client, {}, target), ['replayed'])
+    t.strictSame(await valuesOf(queue.client, 'jobs'), ['job'])
+  }),
+)

@@ -7,7 +7,6 @@ import { LogCleaner } from '../../../src/broker/partitions/log-cleaner.ts'
 import type { Partition } from '../../../src/broker/partitions/partition.ts'
 import { topicSettings } from '../../../src/config/topic-settings.ts'
 import type { CompactionOptions } from '../../../src/log/compaction/options.ts'
-import { emptyClusterState } from '../../../src/machines/cluster/state.ts'
 import { settingsOf } from '../../support/settings.ts'
 
 /** Compacting one byte takes 1 ms, so sizes and times can be compared. The cleaner may yield after each step. */
@@ -55,7 +54,6 @@ class Broker {
         },
       },
       settings: settingsOf({}),
-      image: emptyClusterState(),
       memoryBytes: 2 ** 26,
       partitions: { all: () => this.#partitions.values() },
       removalOffsets: { of: () => ({ offset: 0, heldBy: [] }) },

@@ -43,20 +43,3 @@ t.test('DeleteRecords removes them only if the policy includes delete', (t) =>
     t.strictSame(await cluster.consume('orders'), ['2 latest'])
   }),
 )
-
-t.test('the replicas agree during an upgrade, and keep them once the last broker is upgraded', (t) =>
-  SimulatedCluster.run({ brokers: 3, settings }, async (cluster) => {
-    for (const id of cluster.ids) cluster.machine(id).featureLevelMax = 9
-    await cluster.start()
-    const upgrade = async (id: number): Promise<void> => {
-      await cluster.stop(id)
-      cluster.machine(id).featureLevelMax = Infinity
-      await cluster.start(id)
-      await cluster.untilInSync()
-    }
-    for (const id of [1, 2]) await upgrade(id)
-    t.strictSame(await keptAfterCompaction(cluster, 'mixed'), [false, false, false])
-    await upgrade(3)
-    t.strictSame(await keptAfterCompaction(cluster, 'upgraded'), [true, true, true])
-  }),
-)

@@ -9,7 +9,6 @@ import type { Partition } from '../../../src/broker/partitions/partition.ts'
 import type { Removal } from '../../../src/broker/partitions/removal-offset.ts'
 import { topicSettings } from '../../../src/config/topic-settings.ts'
 import type { CompactionOptions, MalformedBatches } from '../../../src/log/compaction/options.ts'
-import { emptyClusterState } from '../../../src/machines/cluster/state.ts'
 import { ManualClock } from '../../server/world.ts'
 import { type SettingValues, settingsOf } from '../../support/settings.ts'
 import { whole } from '../../support/whole.ts'
@@ -103,7 +102,6 @@ function startCleaner(t: Test, partitions: readonly DirtyPartition[], settings: 
     loopBudget: { yieldIfSpent: async () => {}, nextTurn: async () => {} },
     space: { allowance: () => Infinity, appendedBytes: 0, isOutOfSpace: false },
     settings: held,
-    image: emptyClusterState(),
     memoryBytes: 64 * 2 ** 20,
     partitions: { all: () => partitions as unknown as Iterable<Partition> },
     removalOffsets: { of: (partition) => (partition as unknown as DirtyPartition).removal },

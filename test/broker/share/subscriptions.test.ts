@@ -8,7 +8,7 @@ t.test('a close ends the wait of a subscription for its leaders, and stores no p
   const subscriptions = new Subscriptions({
     clock,
     image: {
-      finalizedLevel: 9,
+      finalizedLevel: 10,
       topics: { byName: (name: string) => ({ name, id: 'id', placements: [[1]] }) },
     },
     calls: { serve() {}, leaderOrSelf: () => 1, call: async () => ({ results: [] }) },

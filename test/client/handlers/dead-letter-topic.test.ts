@@ -1,5 +1,5 @@
 // @slow
-/** How `run` prepares the topic of `deadLetter`, by the rights of its user and the level of the cluster. */
+/** How `run` prepares the topic of `deadLetter`, by the rights of its user and the kind of its cluster. */
 import t from 'tap'
 import { Client, RejectRecord } from '../../../client/client.ts'
 import { onGroup, onTopic } from '../../../src/protocol/acl.ts'
@@ -17,73 +17,68 @@ const reject = () => Promise.reject(new RejectRecord('no'))
 const run = (client: Client, topic: string) =>
   client.consumer({ topics: ['jobs'], groupId: topic, deadLetter: { topic }, stopAtEnd: true }).run(reject)
 
-for (const featureLevelMax of [9, 10]) {
-  t.test(
-    `at level ${featureLevelMax}, a user with only Write is refused where letters would be lost`,
-    async (t) => {
-      const secured = await SecuredBrokers.start(t, [{}], { featureLevelMax })
-      const root = secured.client.admin()
-      const fix = featureLevelMax === 9 ? { 'retention.ms': '-1' } : { [keep]: 'true' }
-      const accepted = {
-        chosen: featureLevelMax === 9 ? { 'retention.ms': '1d' } : { [keep]: 'false' },
-        unlimited: { 'retention.ms': '-1' },
-        'dlq.jobs': { 'errors.deadletterqueue.group.enable': 'true' },
-      }
-      const topics = Object.entries({ ...accepted, plain: {}, compacted: { 'cleanup.policy': 'compact' } })
-      await root.createTopics([{ name: 'jobs' }, ...topics.map(([name, configs]) => ({ name, configs }))])
-      await secured.client.producer().send({ topic: 'jobs', key: 'k', value: 'job' })
-      await secured.allow('alice', [
-        onGroup('Read', '*'),
-        onTopic('Read', 'jobs'),
-        ...topics.map(([name]) => onTopic('Write', name)),
-      ])
-      await using alice = new Client({
-        bootstrap: secured.brokers.running.get(1)?.bootstrap ?? '',
-        sasl: { mechanism: 'PLAIN', username: 'alice', password: passwordOf('alice') },
-      })
+t.test('a user with only Write is refused where letters would be lost', async (t) => {
+  const secured = await SecuredBrokers.start(t, [{}])
+  const root = secured.client.admin()
+  const fix = { [keep]: 'true' }
+  const accepted = {
+    chosen: { [keep]: 'false' },
+    unlimited: { 'retention.ms': '-1' },
+    'dlq.jobs': { 'errors.deadletterqueue.group.enable': 'true' },
+  }
+  const topics = Object.entries({ ...accepted, plain: {}, compacted: { 'cleanup.policy': 'compact' } })
+  await root.createTopics([{ name: 'jobs' }, ...topics.map(([name, configs]) => ({ name, configs }))])
+  await secured.client.producer().send({ topic: 'jobs', key: 'k', value: 'job' })
+  await secured.allow('alice', [
+    onGroup('Read', '*'),
+    onTopic('Read', 'jobs'),
+    ...topics.map(([name]) => onTopic('Write', name)),
+  ])
+  await using alice = new Client({
+    bootstrap: secured.brokers.running.get(1)?.bootstrap ?? '',
+    sasl: { mechanism: 'PLAIN', username: 'alice', password: passwordOf('alice') },
+  })
 
-      await t.rejects(run(alice, 'compacted'), { code: 'INVALID_CONFIG', message: /is compacted/ })
-      await t.rejects(run(alice, 'plain'), {
-        code: 'INVALID_CONFIG',
-        message: `\`lograft topic alter plain --config ${Object.entries(fix).flat().join('=')}\``,
-      })
-      await root.alterConfigs({ type: 'topic', name: 'plain' }, fix)
-      for (const topic of ['plain', ...Object.keys(accepted)]) {
-        await run(alice, topic)
-        t.match(await root.listOffsets([{ topic, partition: 0, at: 'end' }]), whole([{ offset: 1 }]), topic)
-      }
+  await t.rejects(run(alice, 'compacted'), { code: 'INVALID_CONFIG', message: /is compacted/ })
+  await t.rejects(run(alice, 'plain'), {
+    code: 'INVALID_CONFIG',
+    message: `\`lograft topic alter plain --config ${Object.entries(fix).flat().join('=')}\``,
+  })
+  await root.alterConfigs({ type: 'topic', name: 'plain' }, fix)
+  for (const topic of ['plain', ...Object.keys(accepted)]) {
+    await run(alice, topic)
+    t.match(await root.listOffsets([{ topic, partition: 0, at: 'end' }]), whole([{ offset: 1 }]), topic)
+  }
 
-      for (const [name, names] of [
-        ['plain', ['retention.ms']],
-        ['plain', [keep, 'segment.ms']],
-        ['jobs', letterStorageConfigs],
-      ] as const)
-        await t.rejects(alice.admin().describeConfigs({ type: 'topic', name }, names), {
-          code: 'TOPIC_AUTHORIZATION_FAILED',
-        })
-    },
-  )
+  for (const [name, names] of [
+    ['plain', ['retention.ms']],
+    ['plain', [keep, 'segment.ms']],
+    ['jobs', letterStorageConfigs],
+  ] as const)
+    await t.rejects(alice.admin().describeConfigs({ type: 'topic', name }, names), {
+      code: 'TOPIC_AUTHORIZATION_FAILED',
+    })
+})
 
-  t.test(`at level ${featureLevelMax}, an existing topic is protected, also after it is re-created`, (t) =>
-    Queue.run({ settings: { featureLevelMax, 'log.retention.ms': 5000 } }, async (queue) => {
-      const { client, cluster } = queue
-      await cluster.createTopic('dead', 1)
-      void client.consumer({ topics: ['jobs'], groupId: 'g', deadLetter: { topic: 'dead' } }).run(reject)
-      for (const topic of ['existing', 'created by the send', 'created by its owner']) {
-        if (topic === 'created by its owner') await cluster.createTopic('dead', 1)
-        await queue.send(1)
-        await cluster.pass(30_000)
-        t.strictSame(
-          [(await contentsOf(client, 'jobs')).length, (await contentsOf(client, 'dead')).length],
-          [0, 1],
-          topic,
-        )
-        // The consumer's own client would know of its deletion.
-        await cluster.withClient((owner) => owner.admin().deleteTopics(['dead']))
-      }
-    }),
-  )
-}
+t.test('an existing topic is protected, also after it is re-created', (t) =>
+  Queue.run({ settings: { 'log.retention.ms': 5000 } }, async (queue) => {
+    const { client, cluster } = queue
+    await cluster.createTopic('dead', 1)
+    void client.consumer({ topics: ['jobs'], groupId: 'g', deadLetter: { topic: 'dead' } }).run(reject)
+    for (const topic of ['existing', 'created by the send', 'created by its owner']) {
+      if (topic === 'created by its owner') await cluster.createTopic('dead', 1)
+      await queue.send(1)
+      await cluster.pass(30_000)
+      t.strictSame(
+        [(await contentsOf(client, 'jobs')).length, (await contentsOf(client, 'dead')).length],
+        [0, 1],
+        topic,
+      )
+      // The consumer's own client would know of its deletion.
+      await cluster.withClient((owner) => owner.admin().deleteTopics(['dead']))
+    }
+  }),
+)
 
 for (const broker of ['lograft', 'Kafka'])
   t.test(`on ${broker}, a topic whose configs are withheld is refused, even if run has created it`, (t) =>

@@ -29,51 +29,41 @@ function work(client: Client, groupId: string, options: Partial<ShareConsumerOpt
 const configure = (client: Client, name: string, configs: Record<string, string>) =>
   client.admin().alterConfigs({ type: 'group', name }, configs)
 
-for (const featureLevelMax of [9, 10]) {
-  t.test(
-    `at level ${featureLevelMax}, a group gets earlier and committed records unless it sets otherwise`,
-    (t) =>
-      run(
-        async (cluster, client) => {
-          await cluster.createTopic('jobs', 3)
-          await cluster.produce('jobs', ['old'])
-          await sendAborted(client, { topic: 'jobs', value: 'aborted' })
-          await configure(client, 'late', { 'share.auto.offset.reset': 'latest' })
-          await configure(client, 'dirty', { 'share.isolation.level': 'read_uncommitted' })
-          const groups = ['plain', 'late', 'dirty'].map((groupId) => work(client, groupId))
-          await cluster.until(async () => (await client.admin().listGroups()).length === 3)
-          await cluster.produce('jobs', ['new'])
-          await cluster.until(() => groups.every((handled) => handled.includes('new')))
-          t.strictSame(groups, [['old', 'new'], ['new'], ['old', 'aborted', 'new']])
-          const configs = await client.admin().describeConfigs({ type: 'group', name: 'plain' })
-          t.strictSame(
-            configs.filter(({ source }) => source === 'group'),
-            [],
-          )
-        },
-        { featureLevelMax },
-      ),
-  )
+t.test('a group gets earlier and committed records unless it sets otherwise', (t) =>
+  run(async (cluster, client) => {
+    await cluster.createTopic('jobs', 3)
+    await cluster.produce('jobs', ['old'])
+    await sendAborted(client, { topic: 'jobs', value: 'aborted' })
+    await configure(client, 'late', { 'share.auto.offset.reset': 'latest' })
+    await configure(client, 'dirty', { 'share.isolation.level': 'read_uncommitted' })
+    const groups = ['plain', 'late', 'dirty'].map((groupId) => work(client, groupId))
+    await cluster.until(async () => (await client.admin().listGroups()).length === 3)
+    await cluster.produce('jobs', ['new'])
+    await cluster.until(() => groups.every((handled) => handled.includes('new')))
+    t.strictSame(groups, [['old', 'new'], ['new'], ['old', 'aborted', 'new']])
+    const configs = await client.admin().describeConfigs({ type: 'group', name: 'plain' })
+    t.strictSame(
+      configs.filter(({ source }) => source === 'group'),
+      [],
+    )
+  }),
+)
 
-  t.test(`at level ${featureLevelMax}, run refuses a group that would discard failed jobs`, (t) =>
-    run(
-      async (cluster, client) => {
-        await cluster.createTopic('jobs', 3)
-        for (const groupId of ['workers', 'jobs'])
-          await t.rejects(
-            client.shareConsumer({ groupId, topics: ['jobs'] }).run(() => {}),
-            { code: 'INVALID_CONFIG', message: /no dead-letter topic.*discardFailed/ },
-          )
-        t.strictSame(await client.admin().listGroups(), [])
-        await configure(client, 'workers', { 'errors.deadletterqueue.topic.name': 'dlq.jobs' })
-        const handled = work(client, 'workers', { discardFailed: false })
-        await cluster.produce('jobs', ['a'])
-        await cluster.until(() => handled.length === 1)
-      },
-      { featureLevelMax },
-    ),
-  )
-}
+t.test('run refuses a group that would discard failed jobs', (t) =>
+  run(async (cluster, client) => {
+    await cluster.createTopic('jobs', 3)
+    for (const groupId of ['workers', 'jobs'])
+      await t.rejects(
+        client.shareConsumer({ groupId, topics: ['jobs'] }).run(() => {}),
+        { code: 'INVALID_CONFIG', message: /no dead-letter topic.*discardFailed/ },
+      )
+    t.strictSame(await client.admin().listGroups(), [])
+    await configure(client, 'workers', { 'errors.deadletterqueue.topic.name': 'dlq.jobs' })
+    const handled = work(client, 'workers', { discardFailed: false })
+    await cluster.produce('jobs', ['a'])
+    await cluster.until(() => handled.length === 1)
+  }),
+)
 
 t.test('a group that starts at the end gets a transaction that was open then, once it commits', (t) =>
   run(async (cluster, client) => {

@@ -2,7 +2,6 @@
 /** The names of a topic hold the partitions that are added while their applications are stopped. */
 import t from 'tap'
 import type { SimulateOptions } from '../../../src/testkit/simulate/testing.ts'
-import { RealTimeCluster } from '../../support/real-time-cluster.ts'
 import { type Stage, simulated } from '../simulated.ts'
 
 const topic = 'jobs'
@@ -117,18 +116,4 @@ test('kept history extends to an added partition, and a retired name does not', 
   await save('audit', 1)
   await save('history', 1)
   t.strictSame([await logStart(1), await names(1)], [0, ['audit', 'history']])
-})
-
-t.test('an added partition is held before the upgrade is finalized', async (t) => {
-  const cluster = await RealTimeCluster.start(t, 1, { controllers: 1, settings: { featureLevelMax: 9 } })
-  const { admin, fill, save, logStart } = fixture({ client: cluster.client() })
-  await admin.createTopics([
-    { name: topic, configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' } },
-  ])
-  await fill(0)
-  await save('billing', 0)
-  await admin.createPartitions(topic, 2)
-  await fill(1)
-  await save('audit', 1)
-  t.equal(await logStart(1), 0)
 })

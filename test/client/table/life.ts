@@ -59,36 +59,20 @@ function counter(title: string, snapshot: NonNullable<Options['snapshot']>): Ser
   return { title, options, replay: (events) => 100 + events.length, client: 'current' }
 }
 
-/** The same code on the previous client, which needs no name, and leaves the events of new kinds undeclared. */
 function onPreviousClient(service: Service): Service {
-  const { name, keepHistory: _, ...rest } = service.options.snapshot
-  const minVersion = ({ kind }: Event) => (kind === 1 ? 1 : undefined)
-  const snapshot = {
-    ...rest,
-    minVersion,
-    ...(name !== 'default' && { name }),
-  } as Service['options']['snapshot']
-  return {
-    ...service,
-    title: `${service.title} on the previous client`,
-    options: { ...service.options, snapshot },
-    client: 'previous',
-  }
+  return { ...service, title: `${service.title} on the previous client`, client: 'previous' }
 }
 
 /** Whether a key with these events has to fail for a service. */
-function mustFail({ options, client }: Service, events: readonly Written[]): boolean {
-  const { name = 'default', version = 1 } = options.snapshot
+function mustFail({ options }: Service, events: readonly Written[]): boolean {
+  const { name, version = 1 } = options.snapshot
   return events.some(
     ({ kind, writer }) =>
-      kind > version &&
-      (writer.options.snapshot.name ?? 'default') === name &&
-      writer.options !== options &&
-      (client === 'current' || writer.client === 'current'),
+      kind > version && writer.options.snapshot.name === name && writer.options !== options,
   )
 }
 
-/** With an even seed the ledger continues an unnamed table of the previous client. Otherwise that table runs beside it. */
+/** With an even seed the ledger continues a table of the previous client. Otherwise that table runs beside it. */
 export async function live(seed: number, previousClient: typeof Client): Promise<void> {
   await using cluster = await startCluster()
   await new Life(cluster, seed, previousClient).run()

@@ -338,18 +338,18 @@ t.test('a look-up goes on while the segments that it goes through are replaced',
   const keyed = await KeyedLog.open(new Bench({ settings, warmBytes: 0 }))
   const { log } = keyed
   for (let i = 0; i < 8; i++) {
-    log.append(batchAt(log.end, log.lastEpoch, { timestamp: 1000 * i }))
+    log.append(batchAt(log.end, log.lastEpoch, { timestamp: 1000 * i, key: Buffer.from('key') }))
     await keyed.roll()
   }
   log.append(batchAt(log.end, log.lastEpoch, { timestamp: 9000 }))
   await flush(log)
   let isDone = false
-  const compaction = log.compact({ ...compactionOptions, removesKeyless: true }).finally(() => {
+  const compaction = log.compact(compactionOptions).finally(() => {
     isDone = true
   })
   const found = new Set<number | undefined>()
   while (!isDone) found.add((await log.offsetOfMaxTimestamp(log.end))?.offset)
-  t.match(await compaction, { isComplete: true, recordsRemoved: 8 })
+  t.match(await compaction, { isComplete: true, recordsRemoved: 7 })
   t.same([...found], [8])
   await log.close()
 })

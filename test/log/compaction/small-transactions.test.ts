@@ -27,7 +27,7 @@ async function run(configs: Record<string, string>): Promise<{ sizes: number[]; 
     sizes.push(keyed.log.sizeBytes)
     const backlog = keyed.log.compactionBacklog({ boundOffset: Infinity, minLagMs: 0 })
     if (!isCompactionDue(backlog, settings, bench.clock.now())) continue
-    await keyed.compact({ deleteRetentionMs: settings.deleteRetentionMs, storesMarkerBytes: true })
+    await keyed.compact({ deleteRetentionMs: settings.deleteRetentionMs })
     rounds++
   }
   await keyed.log.close()

@@ -16,7 +16,6 @@ function coordinator(settings: Partial<GroupSettings>) {
     {
       ...emptyCluster,
       pinnedGroups: () => new Set(['pinned']),
-      marksForgottenCommits: () => true,
     },
   )
   const commit = (groupId: string, offset = 10, topic = 't') =>

@@ -4,7 +4,6 @@ import t from 'tap'
 import { applyBrokerConfigs } from '../../../src/broker/controller/broker-configs.ts'
 import { logSettings, replicaSettings } from '../../../src/broker/partitions/component-settings.ts'
 import { groupConfigRows } from '../../../src/config/group-settings.ts'
-import { retiredSettings } from '../../../src/config/retired-settings.ts'
 import { Settings } from '../../../src/config/settings.ts'
 import { table, topicSettingDefaults } from '../../../src/config/table.ts'
 import { topicSettings, unusableConfigs } from '../../../src/config/topic-settings.ts'
@@ -68,10 +67,9 @@ const value = fc.oneof(
 const configsOf = (names: readonly string[]) =>
   fc.array(fc.tuple(textOf(...names), value), { maxLength: 2 }).map((pairs) => new Map(pairs))
 const topicConfigNames = [...topicSettingDefaults.keys()]
-const brokerConfigNames = [
-  ...Object.entries(table).flatMap(([name, { scope }]) => (scope === 'dynamic' ? name : [])),
-  ...[...retiredSettings].slice(0, 2),
-]
+const brokerConfigNames = Object.entries(table).flatMap(([name, { scope }]) =>
+  scope === 'dynamic' ? name : [],
+)
 const topicConfigs = fc.oneof(
   configsOf(topicConfigNames),
   fc.constantFrom(new Map<string, string>(), new Map([['cleanup.policy', 'snapshot']])),
@@ -271,7 +269,7 @@ for (const [title, maxLevel, sent] of [
     newestLevel,
     fc.oneof({ arbitrary: commands, weight: 40 }, setControllers, exchangeDisk),
   ],
-  ['another broker, at the previous level', baseLevel, commands.map(forwarded)],
+  ['another broker, at the base level', baseLevel, commands.map(forwarded)],
 ] as const) {
   t.test(
     `whatever the controller accepts from ${title} applies on every broker and survives an image`,

@@ -75,28 +75,6 @@ for (const [way, remove] of Object.entries(deletions)) {
     ),
   )
 
-  t.test(`after ${way} at level 9, the objects wait across a restart without a record of the wait`, (t) =>
-    TieredCluster.run(
-      { brokers: 1, settings: { [delay]: 30_000, featureLevelMax: 9 } },
-      async (tier, cluster) => {
-        await tier.produce(6 * perSegment + 1)
-        await tier.settle()
-        const { keys } = tier
-        await cluster.withClient((client) => remove(client.admin()))
-        await cluster.pass(12_000)
-        const isRecord = ([key, content]: [string, Buffer]) =>
-          key.includes('/waited/') || content.includes('"dropped"')
-        t.notOk([...tier.store.objects].some(isRecord))
-        await cluster.stop().then(() => tier.start())
-        await cluster.pass(15_000)
-        t.strictSame(tier.keys, keys)
-        await cluster.pass(30_000)
-        t.strictSame(tier.keys, [])
-        if (way !== 'a trim') t.strictSame(tier.copyKeys, [])
-      },
-    ),
-  )
-
   t.test(`after ${way}, lowering the delay frees the space`, (t) =>
     TieredCluster.run({ brokers: 1, hasDefaultDelay: true }, async (tier, cluster) => {
       await tier.produce(6 * perSegment + 1)

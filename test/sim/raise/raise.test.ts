@@ -21,6 +21,7 @@ const fixtures = [
   ['41595380', 'three'],
   ['e5a44734', 'three'],
   ['d99da572', 'three'],
+  ['5a5c1411', 'three'],
 ] as const
 const crashes = new Set<string>()
 

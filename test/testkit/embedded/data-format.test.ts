@@ -2,7 +2,7 @@
 /** Data directories of 718c09a open with all their records, log starts, configs and committed offsets. */
 import t from 'tap'
 import { Client } from '../../../client/client.ts'
-import { newestLevel } from '../../../src/machines/cluster/features.ts'
+import { baseLevel, newestLevel } from '../../../src/machines/cluster/features.ts'
 import { type BrokerEvent, startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { unpack } from '../../support/release-data.ts'
 import { until } from '../../support/until.ts'
@@ -82,7 +82,7 @@ for (const [directory, nodes] of [
 
     await using producer = client.producer()
     t.match(await producer.send({ ...trimmed, value: 'new' }), { offset: 10 })
-    t.equal(await levelOf(client), 9)
+    t.equal(await levelOf(client), baseLevel)
     await admin.updateFeatures({ 'lograft.version': newestLevel })
     await admin.alterConfigs({ type: 'topic', name: 'orders' }, { 'cleanup.policy': 'compact' })
     t.strictSame(complaints, [])

@@ -4,6 +4,7 @@
 import { text } from 'node:stream/consumers'
 import t from 'tap'
 import { Client } from '../../../client/client.ts'
+import { baseLevel } from '../../../src/machines/cluster/features.ts'
 import { type BrokerEvent, startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { unpack } from '../../support/release-data.ts'
 import { whole } from '../../support/whole.ts'
@@ -51,7 +52,7 @@ for (const [directory, nodes] of [
     const latest = await fetch(`${cluster.brokers[0]?.http}/subjects/ledger-value/versions/latest`)
     t.match(await latest.json(), { id: 2, version: 2, schema: /"note"/ })
 
-    t.equal(await levelOf(client), 9)
+    t.equal(await levelOf(client), baseLevel)
     await using producer = client.producer({ transactionalId: 'ledger' })
     await producer.transaction((transaction) => {
       void transaction.send({ topic: 'ledger', partition: 0, value: 'new' })

@@ -1,9 +1,11 @@
 // @slow
 /** Data directories and a backup of 82d36b2c open whole. */
+
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import t, { type Test } from 'tap'
 import { Client } from '../../../client/client.ts'
+import { baseLevel } from '../../../src/machines/cluster/features.ts'
 import { type BrokerEvent, startCluster } from '../../../src/testkit/embedded/embedded.ts'
 import { untilEvicted } from '../../remote/until-evicted.ts'
 import { newDirectory } from '../../support/directory.ts'
@@ -89,12 +91,12 @@ async function checkWhole(t: Test, dataDir: string, nodes: number, level?: numbe
 }
 
 t.test('a broker that lost its power replays its write-ahead log', async (t) => {
-  const events = await checkWhole(t, unpack(t, '82d36b2c', 'killed'), 1, 9)
+  const events = await checkWhole(t, unpack(t, '82d36b2c', 'killed'), 1, baseLevel)
   t.ok(events.filter(({ event }) => event === 'log.replayed').length >= 3)
 })
 
 t.test('a cluster that stopped after a reassignment', async (t) => {
-  await checkWhole(t, unpack(t, '82d36b2c', 'three'), 3, 9)
+  await checkWhole(t, unpack(t, '82d36b2c', 'three'), 3, baseLevel)
 })
 
 t.test('a backup is verified and restored', async (t) => {

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import t, { type Test } from 'tap'
 import type { Client } from '../../../client/client.ts'
-import { newestLevel } from '../../../src/machines/cluster/features.ts'
+import { baseLevel, newestLevel } from '../../../src/machines/cluster/features.ts'
 import { untilEvicted } from '../../remote/until-evicted.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { unpack } from '../../support/release-data.ts'
@@ -38,7 +38,7 @@ t.test('a cluster continues its tiered topic, before and after the upgrade is fi
   await using running = await start(unpack(t, 'd83ce4ba', 'three'), 3, copyOfStore(t))
   const { client, cluster } = running
   await checkWhole(t, client)
-  t.equal(await levelOf(client), 9)
+  t.equal(await levelOf(client), baseLevel)
 
   const expected = committedBelow(75)
   await using producer = client.producer({ compression: 'none' })
@@ -46,7 +46,7 @@ t.test('a cluster continues its tiered topic, before and after the upgrade is fi
     expected.push(expected.at(-1)! + 1)
     return producer.send({ topic: 'events', partition: 0, value: `${expected.at(-1)}`.padEnd(900) })
   }
-  for (const level of [9, newestLevel]) {
+  for (const level of new Set([baseLevel, newestLevel])) {
     await client.admin().updateFeatures({ 'lograft.version': level })
     const { offset } = await append()
     for (let n = 0; n < 3; n++) await append()

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import t, { type Test } from 'tap'
 import type { Client } from '../../../client/client.ts'
-import { newestLevel } from '../../../src/machines/cluster/features.ts'
+import { baseLevel, newestLevel } from '../../../src/machines/cluster/features.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { unpack } from '../../support/release-data.ts'
 import { whole } from '../../support/whole.ts'
@@ -34,7 +34,7 @@ t.test('a cluster keeps its queue and snapshot, before and after the upgrade is 
     withStore(pathToFileURL(unpack(t, '78c858d2', 'store')).href),
   )
   const admin = running.client.admin()
-  t.equal(await levelOf(running.client), 9)
+  t.equal(await levelOf(running.client), baseLevel)
   await checkWhole(t, running.client)
   const delay = await admin.describeConfigs({ type: 'broker', name: '1' }, ['lograft.remote.delete.delay.ms'])
   t.match(delay, whole([{ value: '86400000' }]), 'as in a new cluster')

@@ -3,7 +3,7 @@
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import type { Client } from '../../../client/client.ts'
-import { newestLevel } from '../../../src/machines/cluster/features.ts'
+import { baseLevel, newestLevel } from '../../../src/machines/cluster/features.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { unpack } from '../../support/release-data.ts'
 import { whole } from '../../support/whole.ts'
@@ -24,7 +24,7 @@ for (const commit of ['e2ad8d97', '41595380']) {
     const dataDir = unpack(t, commit, 'three')
     await using running = await start(dataDir, 3)
     const admin = running.client.admin()
-    t.equal(await levelOf(running.client), 9)
+    t.equal(await levelOf(running.client), baseLevel)
     await checkWhole(t, running.client)
     await admin.updateFeatures({ 'lograft.version': newestLevel })
     await checkWhole(t, running.client)

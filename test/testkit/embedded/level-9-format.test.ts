@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { pathToFileURL } from 'node:url'
 import t, { type Test } from 'tap'
-import { newestLevel } from '../../../src/machines/cluster/features.ts'
+import { baseLevel, newestLevel } from '../../../src/machines/cluster/features.ts'
 import { newDirectory } from '../../support/directory.ts'
 import { unpack } from '../../support/release-data.ts'
 import { until } from '../../support/until.ts'
@@ -41,8 +41,13 @@ testStoredTables(t, commit, storedSeries)
 t.test('a broker that lost its power keeps its records and its unnamed table', async (t) => {
   await using running = await start(unpack(t, commit, 'killed'), 1)
   const { client } = running
-  t.equal(await levelOf(client), 9)
+  t.equal(await levelOf(client), baseLevel)
   t.ok(running.eventNames.includes('log.replayed'))
+  const { shortTopics } = await client.admin().describeBalancer()
+  t.match(Object.fromEntries(shortTopics.map(({ topic, growth }) => [topic, growth])), {
+    recent: 'kept',
+    __consumer_offsets: 'waiting',
+  })
   t.match(
     await client.admin().committedOffsets('audit'),
     whole([{ offset: 7 }, { offset: 7 }, { offset: 7 }]),

@@ -8,7 +8,6 @@ import { newDirectory } from '../../support/directory.ts'
 import { unpack } from '../../support/release-data.ts'
 import { whole } from '../../support/whole.ts'
 import { lograft } from '../../tools/cli/executable.ts'
-import { release } from '../../upgrade/releases.ts'
 import { levelOf, type Running, start, values } from './stored-data.ts'
 
 const ledger = { topic: 'ledger', partition: 0 }
@@ -70,7 +69,7 @@ export function testStoredTables(t: Test, commit: string, added?: AddedData): vo
   t.test('a cluster keeps its tables and snapshots, before and after it is finalized', async (t) => {
     await using running = await start(unpack(t, commit, 'three'), 3)
     const admin = running.client.admin()
-    t.equal(await levelOf(running.client), Math.max(baseLevel, release(commit).level))
+    t.equal(await levelOf(running.client), baseLevel)
     await checkWhole(t, running.client)
     await added?.checkWhole(t, running.client)
     await admin.updateFeatures({ 'lograft.version': newestLevel })

@@ -24,17 +24,16 @@ function statusOf(hosts: string, growth: Record<string, string> = {}, running = 
 }
 
 t.test('only a growth that the cluster can do is a problem', async (t) => {
-  t.strictSame(growthProblemsOf(statusOf('Abc', { a: 'blocked', b: 'waiting', c: 'kept' }), false), [])
-  t.strictSame(growthProblemsOf(statusOf('Abc', { a: 'growing', b: 'waiting', c: 'blocked' }), true), [
+  t.strictSame(growthProblemsOf(statusOf('Abc', { a: 'blocked', c: 'kept' })), [])
+  t.strictSame(growthProblemsOf(statusOf('Abc', { a: 'growing', b: 'waiting', c: 'blocked' })), [
     '2 topics still growing to three replicas',
   ])
-  t.strictSame(growthProblemsOf(statusOf('Abb', { a: 'waiting' }), true), [])
+  t.strictSame(growthProblemsOf(statusOf('Abb', { a: 'waiting' })), [])
 })
 
 t.test('stored topics are named with the command that raises them', async (t) => {
   const status = statusOf('ABC', { __consumer_offsets: 'waiting', orders: 'kept', clicks: 'kept' })
-  t.strictSame(growthLines(status, false, 20), [
-    'fewer than three replicas until `lograft cluster upgrade`: topic __consumer_offsets',
+  t.strictSame(growthLines(status, 20), [
     'fewer than three replicas: topics clicks, orders',
     '  `lograft cluster rebalance --replication-factor 3 --topic clicks --topic orders` adds the others',
   ])
@@ -49,5 +48,5 @@ t.test('controllers are suggested on running hosts that have none', async (t) =>
 })
 
 t.test('nothing is said on fewer than three hosts', async (t) => {
-  t.strictSame(growthLines(statusOf('Abb', { a: 'kept', b: 'waiting' }), false, 20), [])
+  t.strictSame(growthLines(statusOf('Abb', { a: 'kept', b: 'waiting' }), 20), [])
 })

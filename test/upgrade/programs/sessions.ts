@@ -6,7 +6,6 @@ import { quote } from '../../docs/page-shell.ts'
 import { type Example, examplesOf } from '../../package/examples.ts'
 import type { Files } from '../../package/installed.ts'
 import { type Block, isProgram, type Page } from './manual.ts'
-import { withUpgradeSteps } from './upgrade-steps.ts'
 
 export interface Session {
   readonly title: string
@@ -219,7 +218,7 @@ function exampleSessions(checkout: string): Session[] {
   return names.map((name) => ({
     title: `examples/${name}`,
     files: {
-      [name]: withUpgradeSteps(readFileSync(join(directory, name), 'utf8')),
+      [name]: readFileSync(join(directory, name), 'utf8'),
       'package.json': '{ "type": "module" }',
     },
     script: shell(`node ${name} > output; test -s output`),

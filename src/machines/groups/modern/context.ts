@@ -29,8 +29,6 @@ export interface ClusterReader {
   hasSpace?(): boolean
   /** The groups that any topic names in `lograft.snapshot.pin.groups`. It reads all topics. */
   pinnedGroups?(): ReadonlySet<string>
-  /** Whether the feature level allows `GroupRecord.forgottenCommitMs`. */
-  marksForgottenCommits?(): boolean
 }
 
 export const emptyCluster: ClusterReader = {

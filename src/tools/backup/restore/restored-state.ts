@@ -35,7 +35,6 @@ export function restoredCluster(old: Readonly<ClusterState>, target: NewCluster)
     ...{ acls, groupConfigs, scram, quotas, copies },
     clusterId: target.clusterId,
     finalizedLevel: newestLevel,
-    foundingLevel: newestLevel,
     nextProducerId: old.nextProducerId + target.skippedProducerIds,
   }
   const untiered = new Set(target.untieredTopics)

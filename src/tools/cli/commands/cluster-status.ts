@@ -27,7 +27,6 @@ import {
 import { sharingHost } from '../../../base/hosts.ts'
 import { countSpace, hasProblem, type PartitionProblem } from '../../../broker/health/partition-problems.ts'
 import { hasMachine } from '../../../broker/partitions/internal-topics.ts'
-import { featureLevels } from '../../../machines/cluster/features.ts'
 import { vitalsFieldsOf } from '../../../operations/vitals-fields.ts'
 import { copyLines, describeCopies } from '../copies.ts'
 import { CommandError } from '../errors.ts'
@@ -292,9 +291,7 @@ function problemsOf({
   controllersSharingHost,
   controllersWithoutVote,
   growth,
-  featureLevel,
 }: Status): string[] {
-  const canGrow = (featureLevel ?? 0) >= featureLevels.replicaGrowth
   const some = (rows: readonly unknown[], what: string) =>
     rows.length === 0 ? [] : [`${count(rows.length, 'partition')} ${what}`]
   return [
@@ -307,7 +304,7 @@ function problemsOf({
     ...controllersWithoutVote.map((nodeId) => `controller ${nodeId} has no vote yet`),
     ...some(leaderless, 'without a leader'),
     ...some(underReplicated, 'under-replicated'),
-    ...growthProblemsOf(growth, canGrow),
+    ...growthProblemsOf(growth),
     ...some(underMinInSync, 'below min.insync.replicas'),
     ...some(withoutSpace, 'without a majority that has disk space'),
     ...some(withoutMajority, 'without a majority for acks=all'),
@@ -373,11 +370,7 @@ async function printStatus(status: Status): Promise<void> {
   await printSlowBrokers(status.brokers)
   if (status.quorum !== null) await printQuorum(status.quorum)
   await printHosts(status)
-  const growth = growthLines(
-    status.growth,
-    (status.featureLevel ?? 0) >= featureLevels.replicaGrowth,
-    rowsMax,
-  )
+  const growth = growthLines(status.growth, rowsMax)
   if (growth.length > 0) await print(['', ...growth])
   await printStorageProblems(status, rowsMax)
   await printPartitions('without a leader', leaderless)

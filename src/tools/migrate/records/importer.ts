@@ -33,7 +33,7 @@ export class Importer {
       if ((await this.#cluster.levelMax(nodeId)) >= lograftLevelMin) return await this.#send(nodeId, [])
       const message = `broker ${nodeId} of the target cannot append records at given offsets`
       throw new KafkaError('UNSUPPORTED_VERSION', message, {
-        advice: 'every broker of the target must run lograft 0.10 or later',
+        advice: 'every broker of the target must run lograft 0.11 or later',
       })
     })
   }

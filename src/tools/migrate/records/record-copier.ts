@@ -85,7 +85,7 @@ export class RecordCopier {
 
   /**
    * Checks that every broker of the target supports importing records, and that the user is allowed to. Writes nothing.
-   * @throws KafkaError: UNSUPPORTED_VERSION for Kafka and for lograft before 0.10, CLUSTER_AUTHORIZATION_FAILED
+   * @throws KafkaError: UNSUPPORTED_VERSION for Kafka and for lograft before 0.11, CLUSTER_AUTHORIZATION_FAILED
    */
   checkTarget(): Promise<void> {
     return this.#context.importer.checkBrokers()

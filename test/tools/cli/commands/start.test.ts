@@ -251,27 +251,6 @@ t.test('settings from file, environment and flags', async (t) => {
   t.equal((await outcome).code, 0)
 })
 
-t.test(
-  'a retired setting in file, environment and flags does not stop it, and is reported once',
-  async (t) => {
-    const directory = await directoryFor(t)
-    const config = join(directory, 'server.properties')
-    await writeFile(config, 'lograft.upgrade.auto.finalize=1000')
-    const { child, outcome } = await startBroker(
-      t,
-      ['--data-dir', directory, '--config', config, '--set', 'lograft.upgrade.auto.finalize=none'],
-      { LOGRAFT_LOGRAFT_UPGRADE_AUTO_FINALIZE: '2000' },
-    )
-    child.kill('SIGTERM')
-    const { code, stderr } = await outcome
-    t.equal(code, 0)
-    t.equal(
-      stderr.match(/have no effect on lograft and can be removed: lograft\.upgrade\.auto\.finalize/g)?.length,
-      1,
-    )
-  },
-)
-
 t.test('a value that turns out to be unusable during the start is reported with its variable', async (t) => {
   const directory = await directoryFor(t)
   const env = { KAFKA_LISTENERS: 'SSL://127.0.0.1:0', KAFKA_SSL_KEYSTORE_LOCATION: join(directory, 'none') }
