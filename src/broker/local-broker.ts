@@ -77,7 +77,6 @@ import type { Traffic } from './partitions/traffic.ts'
 import type { ValidationThread } from './partitions/validation-threads.ts'
 import { type BrokerLogMemory, LocalReplicas } from './replicas/local-replicas.ts'
 import { patchMetadataLog } from './replicas/metadata-patches.ts'
-import { gatherGroups } from './reports/gather.ts'
 import { Retention } from './retention/retention.ts'
 import { ClusterAuthorizer } from './security/cluster-authorizer.ts'
 import { DeletedJobs } from './share/deleted-jobs.ts'
@@ -466,7 +465,6 @@ export class LocalBroker implements Broker {
     })
     this.snapshots = new Snapshots({
       clock, agreedClock: this.agreedClock, loopBudget, settings, image, partitions, calls, offsets, space, onEvent,
-      groupsIn: (topicIds) => gatherGroups(this, topicIds),
     })
   }
 

@@ -27,7 +27,7 @@ import type {
   PartitionReport,
   TopicReport,
 } from '../status.ts'
-import { gather, gatherGroups, gatherStorage } from './gather.ts'
+import { gather, gatherStorage } from './gather.ts'
 import type { LagReport } from './group-lags.ts'
 import { groupReports } from './group-report.ts'
 import type { HistorySampler } from './history-sampler.ts'
@@ -124,7 +124,7 @@ export class BrokerReports implements ClusterReports {
   }
 
   groups(topicIds: TopicIds, groupId: string | null = null): Promise<Gathered<GroupReport>> {
-    return gatherGroups(this.#broker, topicIds, groupId)
+    return gather(this.#broker, reportCalls.groups, { topicIds, groupId }, ({ groups }) => groups)
   }
 
   storage(): Promise<Gathered<BrokerStorage>> {

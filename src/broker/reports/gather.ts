@@ -3,7 +3,7 @@ import type { BrokerStorage } from '../../protocol/apis/describe-storage.ts'
 import type { PeerCall } from '../../protocol/peer/peer-call.ts'
 import { reportCalls } from '../../protocol/peer/report-calls.ts'
 import type { Broker } from '../broker.ts'
-import type { Gathered, GroupReport } from '../status.ts'
+import type { Gathered } from '../status.ts'
 
 /** Calls all brokers at once, including this one. Those in `skipped` count as unreported without a call. */
 export async function gather<Request, Response, Item>(
@@ -25,15 +25,6 @@ export async function gather<Request, Response, Item>(
     return []
   })
   return { items: (await Promise.all(lists)).flat(), unreported: unreported.sort((a, b) => a - b) }
-}
-
-/** @param topicIds null for all topics, and all groups */
-export function gatherGroups(
-  broker: Broker,
-  topicIds: readonly string[] | null,
-  groupId: string | null = null,
-): Promise<Gathered<GroupReport>> {
-  return gather(broker, reportCalls.groups, { topicIds, groupId }, ({ groups }) => groups)
 }
 
 export function gatherStorage(broker: Broker): Promise<Gathered<BrokerStorage>> {

@@ -1,28 +1,36 @@
 /** Warns of the groups that have not read the records which snapshots have deleted. A trim never waits for that. */
 import type { BrokerEvent } from '../../base/event.ts'
+import { Alarm } from '../../io/alarm.ts'
 import type { EventLimiter } from '../../io/event-limiter.ts'
 import type { TaskScope } from '../../io/task-scope.ts'
 import type { Clock } from '../../io/world.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import { limitEvents } from '../partitions/limit-events.ts'
 import type { Partition } from '../partitions/partition.ts'
-import type { Gathered, GroupReport } from '../status.ts'
+import type { GroupOffsets, PeerOffsets } from './peer-offsets.ts'
 
-export interface OvertakenGroupsOptions {
+interface OvertakenGroupsOptions {
   readonly clock: Clock
-  /** Asks all coordinators for their groups in these topics. */
-  readonly groupsIn: (topicIds: readonly string[]) => Promise<Gathered<GroupReport>>
+  readonly offsets: Pick<PeerOffsets, 'groupsIn'>
   readonly onEvent: (event: BrokerEvent) => void
 }
 
 /** A trim of an application's partition, whose log started at `from` before it. */
-export interface Deletion {
+interface Deletion {
   readonly topic: Pick<Topic, 'id' | 'name'>
   readonly index: number
   readonly from: number
   readonly to: number
   /** The names of the partition's snapshots. */
   readonly names: readonly string[]
+}
+
+interface Check {
+  readonly deletion: Deletion
+  readonly dueMs: number
+  readonly isRecheck: boolean
+  /** The subject of the first check's warning, which the second does not repeat. */
+  reported: string
 }
 
 /** The deletions of this period share one call to each broker. */
@@ -33,50 +41,58 @@ const namedMax = 20
 
 export class OvertakenGroups {
   readonly #options: OvertakenGroupsOptions
-  readonly #scope: TaskScope
   readonly #events: EventLimiter<BrokerEvent>
   /** The end of each partition's last deletion. A new leader has none, so it also checks its predecessor's. */
   readonly #observed = new WeakMap<Partition, number>()
-  readonly #pending = new Map<Partition, Deletion>()
+  /** A later deletion replaces the check of an earlier one, because the groups behind that are behind the later one too. */
+  readonly #checks = new Map<Partition, Check>()
+  readonly #alarm: Alarm
 
   constructor(options: OvertakenGroupsOptions, scope: TaskScope) {
     this.#options = options
-    this.#scope = scope
     this.#events = limitEvents(options)
+    this.#alarm = new Alarm(options.clock, scope, () => scope.spawn(() => this.#runDueChecks()))
   }
 
   /** @param partition the one that holds the snapshots */
   observe(partition: Partition, deletion: Deletion): void {
     if (deletion.to <= (this.#observed.get(partition) ?? 0)) return
     this.#observed.set(partition, deletion.to)
-    if (this.#pending.size === 0) this.#scope.spawn(() => this.#checkPending())
-    this.#pending.set(partition, { ...deletion, from: this.#pending.get(partition)?.from ?? deletion.from })
+    const nowMs = this.#options.clock.monotonic()
+    this.#checks.set(partition, { deletion, dueMs: nowMs, isRecheck: false, reported: '' })
+    this.#alarm.setBy(nowMs + batchMs)
   }
 
-  async #checkPending(): Promise<void> {
-    await this.#scope.sleep(batchMs)
-    const deletions = [...this.#pending.values()]
-    this.#pending.clear()
-    const topicIds = [...new Set(deletions.map(({ topic }) => topic.id))]
-    const reported = new Map<Deletion, string>()
-    for (const isRecheck of [false, true]) {
-      if (isRecheck) await this.#scope.sleep(recheckMs)
-      if (this.#scope.isCancelled) return
-      const { items } = await this.#options.groupsIn(topicIds)
-      for (const deletion of deletions) {
-        // A group that saves snapshots under its own name commits their offset a little later.
-        const groups = overtakenBy(deletion, items).filter((id) => isRecheck || !deletion.names.includes(id))
-        const subject = JSON.stringify([deletion.topic.id, groups.slice(0, namedMax).sort()])
-        if (groups.length === 0 || reported.get(deletion) === subject) continue
-        reported.set(deletion, subject)
-        this.#events.reportLimited(subject, overtakenEvent(deletion, groups))
-      }
+  async #runDueChecks(): Promise<void> {
+    const nowMs = this.#options.clock.monotonic()
+    const due: [Check, Check][] = []
+    for (const [partition, check] of this.#checks) {
+      if (check.dueMs > nowMs) continue
+      const recheck = { ...check, dueMs: nowMs + recheckMs, isRecheck: true }
+      if (check.isRecheck) this.#checks.delete(partition)
+      else this.#checks.set(partition, recheck)
+      due.push([check, recheck])
     }
+    for (const { dueMs } of this.#checks.values()) this.#alarm.setBy(Math.max(dueMs, nowMs + batchMs))
+    if (due.length === 0) return
+    const topicIds = new Set(due.map(([{ deletion }]) => deletion.topic.id))
+    const groups = await this.#options.offsets.groupsIn([...topicIds])
+    for (const [check, recheck] of due) recheck.reported = this.#report(check, groups)
+  }
+
+  /** Returns the subject of the warning. */
+  #report({ deletion, isRecheck, reported }: Check, all: readonly GroupOffsets[]): string {
+    // A group that saves snapshots under its own name commits their offset a little later.
+    const groups = overtakenBy(deletion, all).filter((id) => isRecheck || !deletion.names.includes(id))
+    const subject = JSON.stringify([deletion.topic.id, groups.slice(0, namedMax).sort()])
+    if (groups.length > 0 && subject !== reported)
+      this.#events.reportLimited(subject, overtakenEvent(deletion, groups))
+    return subject
   }
 }
 
 /** Running groups come first, and then those that have read furthest, because abandoned ones matter least. */
-function overtakenBy({ topic, index, from, to }: Deletion, groups: readonly GroupReport[]): string[] {
+function overtakenBy({ topic, index, from, to }: Deletion, groups: readonly GroupOffsets[]): string[] {
   return groups
     .flatMap(({ groupId, type, members, topics }) => {
       const positions = topics.find(({ topicId }) => topicId === topic.id)?.partitions

@@ -5,6 +5,7 @@
 import { Refused } from '../../base/errors.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
+import { reportCalls } from '../../protocol/peer/report-calls.ts'
 import type { PartitionId, PeerCalls } from '../cluster/peer-calls.ts'
 import type { Coordinators } from '../groups/coordinators.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
@@ -38,6 +39,8 @@ export interface TrimFence {
   readonly epoch: number
   readonly serial: number
 }
+
+export type GroupOffsets = ReturnType<typeof reportCalls.groups.decodeResponse>['groups'][number]
 
 export class PeerOffsets {
   readonly #options: PeerOffsetsOptions
@@ -118,6 +121,20 @@ export class PeerOffsets {
     if (groups === undefined) return -1
     const coordinator = { topicId: groups.id, index: coordinators.partitionOf(groupId) }
     return (await calls.callLeader(coordinator, peerCalls.committedOffset, { groupId, topic, index })).offset
+  }
+
+  /** The groups of these topics, without those whose coordinator is loading or does not respond. */
+  async groupsIn(topicIds: readonly string[]): Promise<GroupOffsets[]> {
+    const { image, calls } = this.#options
+    const groupsAt = async (broker: number): Promise<readonly GroupOffsets[]> => {
+      try {
+        return (await calls.call(broker, reportCalls.groups, { topicIds, groupId: null })).groups
+      } catch (error) {
+        if (!(error instanceof Refused)) throw error
+        return []
+      }
+    }
+    return (await Promise.all([...image.brokers.keys()].map(groupsAt))).flat()
   }
 
   async #confirmed({ topicId, index }: PartitionId): Promise<Partition> {

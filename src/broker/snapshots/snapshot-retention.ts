@@ -21,7 +21,7 @@ import type { HoldWatch } from './hold-watch.ts'
 import { type InheritanceOptions, inheritHolds, wasAdded } from './inherited-holds.ts'
 import { keepOnly, type SnapshotCopying } from './keep-only.ts'
 import { lostHoldsEvent } from './lost-holds.ts'
-import { OvertakenGroups, type OvertakenGroupsOptions } from './overtaken-groups.ts'
+import { OvertakenGroups } from './overtaken-groups.ts'
 import { type OwnerLookup, ownerTopicOf, snapshottedOwnerOf } from './owner-topic.ts'
 import type { PeerOffsets, TrimFence } from './peer-offsets.ts'
 import { findSeries, indexedId, isIndexed, newestOffsetOf, type Series } from './series.ts'
@@ -31,10 +31,9 @@ import type { SnapshotAges } from './snapshot-ages.ts'
 import { keptOfSeries, logStartOfSeries, thinnedSnapshots } from './snapshot-log-start.ts'
 
 export interface SnapshotRetentionOptions extends AbandonedUploadsOptions, OwnerLookup {
-  readonly groupsIn: OvertakenGroupsOptions['groupsIn']
   readonly calls: InheritanceOptions['calls']
   readonly partitions: Pick<HostedPartitions, 'onConfigured'>
-  readonly offsets: Pick<PeerOffsets, 'advanceLogStart' | 'fenceTrims' | 'committed'>
+  readonly offsets: Pick<PeerOffsets, 'advanceLogStart' | 'fenceTrims' | 'committed' | 'groupsIn'>
 }
 
 /** The result of a trim. It holds until the snapshots, the leader or the settings change. */

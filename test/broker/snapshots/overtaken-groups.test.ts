@@ -2,7 +2,7 @@
 /** Groups that read a topic beside an application that saves snapshots. */
 import t, { type Test } from 'tap'
 import type { Client } from '../../../client/client.ts'
-import { append, carts, logStart, snapshot } from '../../client/snapshots/carts.ts'
+import { append, carts, logStart, snapshot, valuesOf } from '../../client/snapshots/carts.ts'
 import { SimulatedCluster } from '../../support/simulated-cluster.ts'
 
 const settings = { 'offsets.topic.num.partitions': 6, 'group.initial.rebalance.delay.ms': 0 }
@@ -66,7 +66,8 @@ test("a group that commits its own snapshot's offset late is not named", {}, asy
   await commit(client, 'totals', 0)
   await save(client, 10)
   await cluster.pass(5000)
-  await commit(client, 'totals', 10)
+  await using totals = client.consumer({ topics: ['carts'], groupId: 'totals', stopAtEnd: true })
+  await valuesOf(totals)
   await cluster.pass(30_000)
   t.strictSame([await logStart(client), warnings(cluster)], [10, []])
 })
