@@ -82,7 +82,7 @@ async function initialPartitionsOf(cluster: Cluster, name: string): Promise<numb
   } catch (error) {
     const { code } = asKafkaError(error)
     if (code !== 'TOPIC_AUTHORIZATION_FAILED') throw error
-    // Brokers of 0.10 require DescribeConfigs, and later ones only Read.
+    // Apache Kafka requires DescribeConfigs, and lograft only Read.
     cluster.settings.logger.warn(
       { code, topic: name },
       `consumer: it cannot check whether partitions were added to ${name}, because this user may not describe its configs`,

@@ -1,10 +1,7 @@
 // @slow
 /** Topics whose replication factor nobody has chosen grow to three replicas, although the balancer is off. */
 import t from 'tap'
-import type { ClusterChange } from '../../../src/machines/cluster/changes.ts'
 import { cluster as metadata } from '../../../src/machines/cluster/cluster.ts'
-import type { ClusterState } from '../../../src/machines/cluster/state.ts'
-import { method } from '../../sim/bugs/patch.ts'
 import { values } from '../../support/simulated-cluster.ts'
 import { BalancedCluster, type BalancedClusterOptions } from './balanced-cluster.ts'
 
@@ -191,11 +188,12 @@ t.test('a new topic on two hosts has a copy on each, and grows with the third ho
 
 t.test("after an upgrade the brokers' own topics grow, and a stored user topic keeps its factor", (t) => {
   // Topics from below feature level 10 do not record who has chosen their factor.
-  const forgetSources = method(metadata, 'apply', (apply) => (state: ClusterState, change: ClusterChange) => {
-    apply(state, change)
-    for (const topic of state.topics.all()) delete topic.factorSource
+  const { decide } = metadata
+  t.capture(metadata, 'decide', (...args: Parameters<typeof decide>) => {
+    const decision = decide(...args)
+    for (const change of decision.changes) Reflect.deleteProperty(change, 'factorSource')
+    return decision
   })
-  t.teardown(forgetSources())
   return run({}, async (cluster) => {
     await create(cluster, 'orders')
     await create(cluster, '_schemas')
