@@ -64,6 +64,12 @@ export const openConnection: Kind = {
   certainFor: 'anybody',
 }
 const lookup: Kind = { name: 'a real DNS lookup', advice: useFakes, certainFor: 'application' }
+/** Node's throttle reads the time of libuv, which nothing can replace. */
+export const throttleTimer: Kind = {
+  name: 'a wait of util.throttle on the real clock',
+  advice: 'Use a throttle that reads Date.now() or performance.now().',
+  certainFor: 'anybody',
+}
 export const runnerTimer: Kind = { name: 'a timer of the test runner', advice: '', certainFor: 'nobody' }
 
 /** By the type of Node's asynchronous resource. */

@@ -1,4 +1,6 @@
 /** Passes virtual time to the built-in functions that read the real clock when their caller gives them no time. */
+import buffer from 'node:buffer'
+import perfHooks from 'node:perf_hooks'
 import type { Overrides } from './overrides.ts'
 
 type Format = (date: unknown) => unknown
@@ -10,6 +12,44 @@ const realFormats: object = Object.create(null, Object.getOwnPropertyDescriptors
 export function installTimeDefaults(overrides: Overrides): void {
   installDateFormats(overrides)
   installUserTiming(overrides)
+  installDefault(overrides, [globalThis, buffer], 'File', ([parts, name, options]) => [
+    parts,
+    name,
+    { ...Object(options), lastModified: Object(options).lastModified ?? Date.now() },
+  ])
+  installDefault(overrides, [globalThis, perfHooks], 'PerformanceMark', ([name, options]) => [
+    name,
+    { ...Object(options), startTime: Object(options).startTime ?? performance.now() },
+  ])
+  installEventTimes(overrides)
+}
+
+/** Replaces the class `name` with a proxy that completes the arguments of its constructor. */
+function installDefault(
+  overrides: Overrides,
+  owners: readonly object[],
+  name: string,
+  complete: (args: readonly unknown[]) => unknown[],
+): void {
+  for (const owner of owners) {
+    const real: (new (...args: unknown[]) => object) | undefined = Reflect.get(owner, name)
+    if (real === undefined) continue
+    const construct = (_: unknown, args: unknown[], subclass: NewableFunction): object =>
+      // Node reports a missing argument.
+      Reflect.construct(real, args.length < real.length ? args : complete(args), subclass)
+    overrides.set(owner, name, new Proxy(real, { construct }))
+  }
+}
+
+/** Node creates most events itself, so an event gets its virtual time when that is first read. */
+function installEventTimes(overrides: Overrides): void {
+  const times = new WeakMap<object, number>()
+  overrides.define(Event.prototype, 'timeStamp', {
+    get(this: object) {
+      if (!times.has(this)) times.set(this, performance.now())
+      return times.get(this)
+    },
+  })
 }
 
 function installDateFormats(overrides: Overrides): void {

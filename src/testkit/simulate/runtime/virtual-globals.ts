@@ -1,5 +1,7 @@
 /** Makes the global sources of time, the client's transport and `process` follow a simulation. */
 import fs from 'node:fs'
+import os from 'node:os'
+import perfHooks, { type EventLoopUtilization } from 'node:perf_hooks'
 import { transportKey } from '../../../../client/internal.ts'
 import { callerFiles } from './call-stack.ts'
 import { nodeProcess, processObjects } from './node-process.ts'
@@ -12,6 +14,24 @@ const performanceNow = intercept(performance, 'now')
 const hrtimeBigint = intercept(nodeProcess.hrtime, 'bigint')
 const hrtime = intercept(nodeProcess, 'hrtime')
 const uptime = intercept(nodeProcess, 'uptime')
+const osUptime = intercept(os, 'uptime')
+const loopUtilizations = [performance, perfHooks].map((owner) => intercept(owner, 'eventLoopUtilization'))
+
+const zonedNow = (timeZone: Temporal.TimeZoneLike = Temporal.Now.timeZoneId()) =>
+  Temporal.Instant.fromEpochMilliseconds(Date.now()).toZonedDateTimeISO(timeZone)
+const temporalNow: Omit<typeof Temporal.Now, 'timeZoneId' | symbol> = {
+  instant: () => Temporal.Instant.fromEpochMilliseconds(Date.now()),
+  zonedDateTimeISO: zonedNow,
+  plainDateTimeISO: (timeZone) => zonedNow(timeZone).toPlainDateTime(),
+  plainDateISO: (timeZone) => zonedNow(timeZone).toPlainDate(),
+  plainTimeISO: (timeZone) => zonedNow(timeZone).toPlainTime(),
+}
+/** Empty on a runtime without Temporal. */
+const temporalClocks = Object.entries('Temporal' in globalThis ? temporalNow : {}).map(([name, virtual]) => ({
+  name,
+  virtual,
+  interceptor: intercept(Temporal.Now, name),
+}))
 
 /** A proxy, so that dates from before and after the simulation are instances of the same class. */
 const VirtualDate = new Proxy(RealDate, {
@@ -33,6 +53,18 @@ function installClocks(overrides: Overrides, { world: { clock } }: Processes): v
   overrides.redirect(dateNow, () => clock.now())
   overrides.redirect(performanceNow, () => clock.monotonic())
   overrides.redirect(uptime, () => clock.monotonic() / 1000)
+  overrides.redirect(osUptime, () => clock.monotonic() / 1000)
+  // Virtual time passes only while all code waits, so the event loop is always idle.
+  for (const utilization of loopUtilizations)
+    overrides.redirect(utilization, (first?: EventLoopUtilization, second?: EventLoopUtilization) => ({
+      idle: first && second ? first.idle - second.idle : clock.monotonic() - (first?.idle ?? 0),
+      active: 0,
+      utilization: 0,
+    }))
+  for (const { name, virtual, interceptor } of temporalClocks) {
+    overrides.redirect(interceptor, virtual)
+    overrides.set(Temporal.Now, name, interceptor.wrapper)
+  }
   overrides.redirect(hrtimeBigint, nanoseconds)
   overrides.redirect(hrtime, ([seconds, rest]: [number, number] = [0, 0]) => {
     const elapsed = nanoseconds() - BigInt(seconds) * 1_000_000_000n - BigInt(rest)

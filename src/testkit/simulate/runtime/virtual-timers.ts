@@ -13,7 +13,7 @@ import { callerFiles, callerFrames, isApplicationFrame, packageOf } from './call
 import { callOfImmediate, timeouts } from './node-internals.ts'
 import type { Overrides } from './overrides.ts'
 import type { Processes, SimulatedProcess } from './processes.ts'
-import { type RealWorkWatch, runnerTimer } from './real-work.ts'
+import { type RealWorkWatch, runnerTimer, throttleTimer } from './real-work.ts'
 
 const { setTimeout, setInterval, setImmediate, clearTimeout, clearInterval, clearImmediate } = timers
 const realTimers = { setTimeout, setInterval, setImmediate, clearTimeout, clearInterval, clearImmediate }
@@ -52,6 +52,7 @@ export class VirtualTimers {
       const owner = ownerOf(files)
       if (owner === 'test runner') this.#watch.note(runnerTimer, init)
       if (owner !== 'application') return
+      if (files.includes('node:internal/util/throttle')) this.#watch.note(throttleTimer, init)
       this.#sweep()
       const { current } = this.#processes
       if (type === 'Immediate') {

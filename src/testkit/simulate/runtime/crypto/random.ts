@@ -13,6 +13,7 @@ type Fillable = ArrayBufferLike | (ArrayBufferView & { readonly BYTES_PER_ELEMEN
 const mathRandom = intercept(Math, 'random')
 const nodeUuid = intercept(crypto, 'randomUUID')
 const webUuid = intercept(crypto.webcrypto, 'randomUUID')
+const nodeUuidV7 = 'randomUUIDv7' in crypto ? intercept(crypto, 'randomUUIDv7') : null
 const randomBytes = intercept(crypto, 'randomBytes')
 const randomInt = intercept(crypto, 'randomInt')
 const randomFill = intercept(crypto, 'randomFill')
@@ -37,9 +38,15 @@ export function installRandomness(overrides: Overrides, processes: Processes, wa
     [crypto, nodeUuid],
     [crypto.webcrypto, webUuid],
   ] as const) {
-    overrides.redirect(uuid, () => uuidOf(streamOf(uuid).bytes(16)))
+    overrides.redirect(uuid, () => uuidOf(4, streamOf(uuid).bytes(16)))
     overrides.set(owner, 'randomUUID', uuid.wrapper)
   }
+  if (nodeUuidV7 !== null)
+    overrides.redirect(nodeUuidV7, () => {
+      const bytes = streamOf(nodeUuidV7).bytes(16)
+      bytes.writeUIntBE(Date.now(), 0, 6)
+      return uuidOf(7, bytes)
+    })
 
   /** The real function checks the arguments, and its result is then overwritten. */
   const real = ({ original }: Interceptor, ...args: unknown[]): Fillable =>
@@ -53,6 +60,7 @@ export function installRandomness(overrides: Overrides, processes: Processes, wa
     return min + Number(streamOf(randomInt).bytes(8).readBigUInt64BE() % BigInt(max - min))
   }
   overrides.redirect(randomBytes, withCallback(bytes, bytes))
+  for (const alias of ['pseudoRandomBytes', 'prng', 'rng']) overrides.set(crypto, alias, randomBytes.wrapper)
   overrides.redirect(randomInt, withCallback(integer, integer))
   overrides.redirect(randomFill, withCallback(filling(randomFill), randomFill.original))
   overrides.redirect(randomFillSync, filling(randomFillSync))
@@ -71,9 +79,9 @@ function fill(random: Random, target: Fillable, offset = 0, size = Infinity): Fi
   return target
 }
 
-/** @source RFC 9562, section 5.4 */
-function uuidOf(bytes: Buffer): string {
-  bytes.writeUInt8((bytes.readUInt8(6) & 0x0f) | 0x40, 6)
+/** @source RFC 9562, sections 5.4 and 5.7 */
+function uuidOf(version: 4 | 7, bytes: Buffer): string {
+  bytes.writeUInt8((bytes.readUInt8(6) & 0x0f) | (version << 4), 6)
   bytes.writeUInt8((bytes.readUInt8(8) & 0x3f) | 0x80, 8)
   return bytes.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
 }
