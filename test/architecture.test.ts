@@ -64,6 +64,7 @@ const nativeAllowed: { readonly [file: string]: readonly string[] } = {
   'src/tools/backup/format/documents.ts': ['node:crypto'],
   'src/tools/migrate/schemas.ts': ['node:util'],
   'src/tools/migrate/records/legacy-messages.ts': ['node:zlib'],
+  'src/base/crc32c.ts': ['node:zlib'],
   'src/base/koffi.ts': ['node:os'],
   'src/base/system-errors.ts': ['node:os'],
   'src/testkit/world/sim-directory.ts': ['node:os'],

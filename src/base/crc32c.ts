@@ -2,13 +2,18 @@
  * CRC-32C (Castagnoli), the checksum of record batches, segments and images.
  * @source RFC 3720 appendix B.4; Intel, "High Octane CRC Generation with the Slicing-by-8 Algorithm"
  */
+import * as zlib from 'node:zlib'
 import { Crc32cFold, foldedBytesMax } from './crc32c-fold.ts'
 
 /** Reversed representation of the polynomial 0x1EDC6F41. */
 const polynomial = 0x82f63b78
 
-/** Shorter inputs use only the lookup tables, because folding has a fixed cost for each call. */
-const foldedBytesMin = 1024
+/** The tables are fastest for short inputs, zlib from this size, and folding, with its fixed cost, for long inputs. */
+const zlibBytesMin = 256
+const foldedBytesMin = 2048
+
+/** Node's types lack this function, and other runtimes may lack it too. */
+const { crc32c: zlibCrc32c } = zlib as { crc32c?: (bytes: Uint8Array, initial: number) => number }
 
 /**
  * Sixteen lookup tables in one array. `tables[k * 256 + byte]` is the CRC register after `byte` and k zero bytes.
@@ -28,7 +33,9 @@ let folding: Crc32cFold | null | undefined
  * `crc32c(b, crc32c(a)) === crc32c(a then b)`.
  */
 export function crc32c(bytes: Buffer, initial = 0, from = 0, to = bytes.length): number {
-  if (to - from < foldedBytesMin) return crc32cByTables(bytes, initial, from, to)
+  if (to - from < zlibBytesMin) return crc32cByTables(bytes, initial, from, to)
+  if (to - from < foldedBytesMin && zlibCrc32c !== undefined)
+    return zlibCrc32c(bytes.subarray(from, to), initial >>> 0)
   if (folding === undefined) folding = startFolding()
   if (folding === null) return crc32cByTables(bytes, initial, from, to)
   if (to - from <= foldedBytesMax) return ~folding.update(~initial, bytes, from, to) >>> 0

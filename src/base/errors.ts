@@ -121,9 +121,12 @@ export function diskFault(operation: string, cause: unknown): Faulted {
   return new (isShortage ? OutOfResources : Faulted)('disk', operation, { cause })
 }
 
-/** Replaces `instanceof Error`, which is false in jest's sandbox for the errors of Node's own modules. */
+/**
+ * `instanceof` misses the errors of Node's own modules in jest's sandbox. `Error.isError` misses those of libraries that
+ * only inherit from `Error.prototype`.
+ */
 export function isError(thrown: unknown): thrown is Error {
-  return thrown instanceof Error || Object.prototype.toString.call(thrown) === '[object Error]'
+  return thrown instanceof Error || Error.isError(thrown)
 }
 
 export function asError(thrown: unknown): Error {

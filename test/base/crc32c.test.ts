@@ -32,7 +32,7 @@ t.test('the checksums of two parts combine to that of the whole', async (t) => {
 t.test('crc32c of long inputs equals that of the tables, at every length and alignment', async (t) => {
   const bytes = Buffer.from(Array.from({ length: 200_000 }, (_, i) => (i * 167 + (i >> 3)) & 0xff))
   const around = (length: number) => Array.from({ length: 80 }, (_, i) => length - 40 + i)
-  const lengths = [1024, 2048, 65_536, 65_536 + 1024, 2 * 65_536, 199_900].flatMap(around)
+  const lengths = [256, 2048, 65_536, 65_536 + 1024, 2 * 65_536, 199_900].flatMap(around)
   for (const length of lengths) {
     const slice = bytes.subarray(length % 16, (length % 16) + length)
     if (crc32c(slice) !== crc32cByTables(slice)) t.fail(`length ${length}`)
