@@ -2,6 +2,7 @@
  * Warns when writers disagree about the partition of a key with a serde. `partitionOf` gets its bytes, which may contain
  * the id of a schema, so two instances can create the same key in two partitions without a conflict.
  */
+import { unpooledCopy } from '../../src/base/buffer-pool.ts'
 import type { EncodedKey, TableModel } from './table-model.ts'
 
 const samplesMax = 16
@@ -24,7 +25,7 @@ export class KeyEncodings {
 
   note({ id, bytes }: EncodedKey): void {
     // Without a copy, a sample would keep a whole Fetch response in memory.
-    if (this.#samples.push({ id, bytes: Buffer.from(bytes) }) > samplesMax) this.#samples.shift()
+    if (this.#samples.push({ id, bytes: unpooledCopy(bytes) }) > samplesMax) this.#samples.shift()
   }
 
   /** Compares this instance's encoding with the stored one, for the key of a write and for the samples. Never rejects. */

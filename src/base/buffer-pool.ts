@@ -113,6 +113,13 @@ export class BufferPool {
 /** Allocates new memory each time. */
 export const unpooledBuffers = new BufferPool({ bytesMax: 0, sizeMin: 0 })
 
+/** Copies bytes that are kept for long. A copy by `Buffer.from` or `Buffer.concat` would keep a block of Node's pool. */
+export function unpooledCopy(bytes: Uint8Array): Buffer {
+  const copy = Buffer.allocUnsafeSlow(bytes.length)
+  copy.set(bytes)
+  return copy
+}
+
 /** Adds a reference to the memory that `bytes` lies in. */
 export function retain(bytes: Buffer): void {
   const { buffer } = bytes

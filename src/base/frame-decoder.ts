@@ -2,7 +2,7 @@
  * Splits the stream of one connection into frames: a prefix that holds the size, then that many bytes.
  * Subclasses read the prefix.
  */
-import type { BufferPool } from './buffer-pool.ts'
+import { type BufferPool, unpooledCopy } from './buffer-pool.ts'
 import { FrameAssembler } from './frame-assembler.ts'
 
 const nothing = Buffer.alloc(0)
@@ -56,7 +56,7 @@ export abstract class FrameDecoder {
    * memory again.
    */
   copyRemainder(): void {
-    if (this.#remainder.length > 0) this.#remainder = Buffer.from(this.#remainder)
+    if (this.#remainder.length > 0) this.#remainder = unpooledCopy(this.#remainder)
   }
 
   /** The bytes of the frame that has arrived in part, once `nextFrame` has returned null. */

@@ -1,4 +1,5 @@
 /** SyncGroup: the response is sent when the leader of the generation has sent the assignments. */
+import { unpooledCopy } from '../../base/buffer-pool.ts'
 import { Refused } from '../../base/errors.ts'
 import { SyncGroup } from '../../protocol/apis/sync-group.ts'
 import type { ResponseInput } from '../../protocol/notation.ts'
@@ -29,7 +30,7 @@ export const syncGroupHandler = handler(SyncGroup, syncGroupAccess, async (reque
         // Copy the assignments: the coordinator keeps them, and a slice would keep the whole request in memory.
         assignments: request.assignments.map((assigned) => ({
           memberId: assigned.memberId,
-          assignment: Buffer.from(assigned.assignment),
+          assignment: unpooledCopy(assigned.assignment),
         })),
         isTooWide: !context.admitWait(),
       })

@@ -1,5 +1,6 @@
 /** AlterUserScramCredentials. As in Kafka, a request changes one credential of each user. @source KIP-554 */
 
+import { unpooledCopy } from '../../base/buffer-pool.ts'
 import { Refused } from '../../base/errors.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { checkScramUser } from '../../machines/cluster/scram.ts'
@@ -63,7 +64,7 @@ async function alter({ controller }: Broker, alteration: Alteration): Promise<vo
     user,
     mechanism,
     iterations,
-    salt: Buffer.from(salt),
+    salt: unpooledCopy(salt),
     ...scramKeys(mechanism, saltedPassword),
   }
   await controller.setScramCredentials({ credentials: [credential], isInitial: false })

@@ -10,6 +10,7 @@
 
 import { assert } from '../../base/assert.ts'
 import { int64At, putInt64 } from '../../base/big-endian.ts'
+import { unpooledCopy } from '../../base/buffer-pool.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { Faulted } from '../../base/errors.ts'
 import type { Disk, File } from '../../io/world.ts'
@@ -159,7 +160,7 @@ export class TwoSlotFile {
     const slot = newestFirst.find(isSlotIntact)
     if (slot === undefined) throw new Faulted('bytes', `${this.#path}: both slots are damaged`)
     this.#sequence = int64At(slot, 4)
-    this.#value = Buffer.from(slot.subarray(headerSize, headerSize + slot.readUInt16BE(12)))
+    this.#value = unpooledCopy(slot.subarray(headerSize, headerSize + slot.readUInt16BE(12)))
     this.#file = file
   }
 }

@@ -23,8 +23,10 @@
  * The index is a cache. Readers check the header of the batch that an entry leads to. A block's checksum is seeded with
  * the segment's base offset and the number of the block, so a block in the wrong place counts as damaged.
  */
+
 import { int64At, putInt32, putInt64, uint32At } from '../../base/big-endian.ts'
 import { partitionPoint } from '../../base/binary-search.ts'
+import { unpooledCopy } from '../../base/buffer-pool.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import type { File } from '../../io/world.ts'
 import { readAroundBadSectors } from '../files/bad-sectors.ts'
@@ -200,7 +202,7 @@ export class SegmentIndex implements CachedIndex {
     if (count === this.count) return
     const block = Math.floor(count / blockEntries)
     if (block < this.#blocks) {
-      this.#tail = Buffer.from(this.#blockOf(block * blockEntries))
+      this.#tail = unpooledCopy(this.#blockOf(block * blockEntries))
       this.#blocks = block
       this.#cachedBlock = -1
       this.#tailFlushed = -1

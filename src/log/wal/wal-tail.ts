@@ -6,6 +6,7 @@
  * new segment, a truncation, the first write after opening. Consecutive copied writes form a *run*, which is durable
  * only once the log's files are synced up to the run's start.
  */
+import { unpooledCopy } from '../../base/buffer-pool.ts'
 import * as batch from '../../records/batch.ts'
 import type { WalRecord } from './frames.ts'
 import { WalRun, type WriteAheadLog } from './write-ahead-log.ts'
@@ -33,7 +34,7 @@ export class WalTail {
   constructor(wal: WriteAheadLog, name: string, onChange: () => void) {
     this.#wal = wal
     this.#name = name
-    this.#encodedName = Buffer.from(name)
+    this.#encodedName = unpooledCopy(Buffer.from(name))
     this.#onChange = onChange
   }
 

@@ -1,4 +1,5 @@
 /** The layouts of the commands and changes of SCRAM credentials. */
+import { unpooledCopy } from '../../base/buffer-pool.ts'
 import { array, bool, bytes, type Decoded, layout, struct } from '../../protocol/notation.ts'
 import {
   type ScramCredential,
@@ -34,7 +35,7 @@ export const scramCredentialSetLayout = {
   }),
   fromWire: ({ credential, decoyKey }: Decoded<typeof changeShape>) => ({
     credential: scramCredentialOf(credential),
-    decoyKey: Buffer.from(decoyKey),
+    decoyKey: unpooledCopy(decoyKey),
   }),
 }
 

@@ -3,6 +3,7 @@
  * change-codec.ts for how they may evolve.
  */
 
+import { unpooledCopy } from '../../base/buffer-pool.ts'
 import {
   array,
   bool,
@@ -96,7 +97,7 @@ export function ownMembership(membership: GroupMembership<Buffer>): GroupMembers
     (member): StoredMember => ({
       ...member,
       metadata: pool.share(splitMetadata(member.metadata)),
-      assignment: Buffer.from(member.assignment),
+      assignment: unpooledCopy(member.assignment),
     }),
   )
   return { ...membership, members }

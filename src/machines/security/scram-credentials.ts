@@ -1,5 +1,6 @@
 /** The SCRAM credentials of users, as part of the cluster's state. @source KIP-554 */
 
+import { unpooledCopy } from '../../base/buffer-pool.ts'
 import { UpgradeRequired } from '../../base/errors.ts'
 import { array, bytes, type Decoded, int8, int32, string } from '../../protocol/notation.ts'
 import {
@@ -76,9 +77,9 @@ export function withMechanismName<T extends { readonly mechanism: number }>(fiel
 export function scramCredentialOf(fields: Decoded<typeof scramCredentialShape>): ScramCredential {
   return {
     ...withMechanismName(fields),
-    salt: Buffer.from(fields.salt),
-    storedKey: Buffer.from(fields.storedKey),
-    serverKey: Buffer.from(fields.serverKey),
+    salt: unpooledCopy(fields.salt),
+    storedKey: unpooledCopy(fields.storedKey),
+    serverKey: unpooledCopy(fields.serverKey),
   }
 }
 
@@ -87,7 +88,7 @@ export function scramImageOf(state: ScramState) {
 }
 
 export function scramStateOf(image: Decoded<typeof scramImageShape>): ScramState {
-  const state = emptyScramState(Buffer.from(image.decoyKey))
+  const state = emptyScramState(unpooledCopy(image.decoyKey))
   for (const credential of image.credentials.map(scramCredentialOf))
     state.credentials[credential.mechanism].set(credential.user, credential)
   return state

@@ -6,6 +6,7 @@
  *
  * The lowest byte of the counts holds the attempts, and the next one the crashes, which need the feature `leases`.
  */
+import { unpooledCopy } from '../../base/buffer-pool.ts'
 import { RecordCursor, writeVarint, writeVarlong } from '../../records/varints.ts'
 
 export interface WaitingRecord {
@@ -52,11 +53,8 @@ export function waitingPageOf(packed: Buffer, records: readonly WaitingRecord[])
     earliestMs = Math.min(earliestMs, dueMs)
     latestMs = Math.max(latestMs, dueMs)
   }
-  // Avoid Node's buffer pool: a page may live for days, and would keep the pool's whole slab alive.
-  const bytes = Buffer.allocUnsafeSlow(packed.length)
-  packed.copy(bytes)
   const [firstOffset, lastOffset] = [records[0]?.offset ?? 0, records.at(-1)?.offset ?? 0]
-  return { bytes, size: records.length, firstOffset, lastOffset, earliestMs, latestMs }
+  return { bytes: unpooledCopy(packed), size: records.length, firstOffset, lastOffset, earliestMs, latestMs }
 }
 
 export function unpackPage(bytes: Buffer): WaitingRecord[] {

@@ -8,6 +8,7 @@
  * none, a prefix whose last write is torn, or single pages. A page by which the file was about to grow may
  * then hold zeros or garbage.
  */
+import { unpooledCopy } from '../../base/buffer-pool.ts'
 import type { SeededRandom } from './seeded-random.ts'
 
 const pageSize = 4096
@@ -61,7 +62,7 @@ class Bytes {
 
   #reserve(size: number): void {
     if (size <= this.#buffer.length) return
-    const larger = Buffer.allocUnsafe(Math.max(size, 2 * this.#buffer.length, 256))
+    const larger = Buffer.allocUnsafeSlow(Math.max(size, 2 * this.#buffer.length, 256))
     this.view.copy(larger)
     this.#buffer = larger
   }
@@ -95,7 +96,7 @@ export class SimContent {
 
   write(bytes: Buffer, position: number): void {
     this.#current.write(bytes, position)
-    if (this.#canLosePower) this.#pending.push({ kind: 'write', position, bytes: Buffer.from(bytes) })
+    if (this.#canLosePower) this.#pending.push({ kind: 'write', position, bytes: unpooledCopy(bytes) })
   }
 
   truncate(size: number): void {

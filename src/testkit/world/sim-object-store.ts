@@ -1,4 +1,5 @@
 /** An object store in memory, whose delays and failures come from a clock and a source of randomness. */
+import { unpooledCopy } from '../../base/buffer-pool.ts'
 import { type ObjectPage, type ObjectStore, objectsPerPage, StoreFaulted } from '../../io/object-store.ts'
 import type { World } from '../../io/world.ts'
 
@@ -53,7 +54,7 @@ export class SimObjectStore implements ObjectStore {
   }
 
   put(key: string, content: readonly Buffer[]): Promise<void> {
-    const bytes = Buffer.concat(content)
+    const bytes = unpooledCopy(Buffer.concat(content))
     return this.#call('put', key, () => {
       this.onWrite(key, bytes)
       this.objects.set(key, bytes)

@@ -31,7 +31,7 @@ export class UnsyncedWrites {
     if (position >= size) return
     for (let at = position - (position % pageBytes); at < Math.min(size, position + bytes); at += pageBytes) {
       if (pages.has(at)) continue
-      const page = Buffer.allocUnsafe(Math.min(pageBytes, size - at))
+      const page = Buffer.allocUnsafeSlow(Math.min(pageBytes, size - at))
       pages.set(at, page.subarray(0, file.read(page, at)))
     }
   }

@@ -27,4 +27,9 @@ const lists = {
   'modules that read a clock': Object.keys(sources).filter((name) => readsClock.test(String(sources[name]))),
 }
 for (const [owner, names] of Object.entries(lists))
-  console.log(`${owner}: ${[...new Set(names)].filter((name) => !name.startsWith('_')).sort().join(' ')}`)
+  console.log(
+    `${owner}: ${[...new Set(names)]
+      .filter((name) => !name.startsWith('_'))
+      .sort()
+      .join(' ')}`,
+  )

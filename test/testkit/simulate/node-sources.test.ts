@@ -19,7 +19,8 @@ const wallClocks: Record<string, () => number> = {
   savedInstant: () => instant().epochMilliseconds,
   zonedDateTimeISO: () => Temporal.Now.zonedDateTimeISO().epochMilliseconds,
   plainDateTimeISO: () => utcMs(Temporal.Now.plainDateTimeISO('+09:00').subtract({ hours: 9 })),
-  plainDateAndTime: () => utcMs(Temporal.Now.plainDateISO('UTC').toPlainDateTime(Temporal.Now.plainTimeISO('UTC'))),
+  plainDateAndTime: () =>
+    utcMs(Temporal.Now.plainDateISO('UTC').toPlainDateTime(Temporal.Now.plainTimeISO('UTC'))),
   randomUUIDv7: () => timeOfUuid(randomUUIDv7()),
   File: () => new File([], 'a').lastModified,
   ImportedFile: () => new ImportedFile([], 'a', { type: 'text/plain' }).lastModified,
@@ -71,7 +72,10 @@ t.test('util.debounce waits on virtual time, and a wait of util.throttle fails t
 
 t.test('Node has no function or module whose use of time and randomness was not reviewed', async (t) => {
   // A process of its own, without options, because the test runner adds names.
-  const names = execFileSync(process.execPath, [`${import.meta.dirname}/node-names.ts`], { encoding: 'utf8', env: {} })
+  const names = execFileSync(process.execPath, [`${import.meta.dirname}/node-names.ts`], {
+    encoding: 'utf8',
+    env: {},
+  })
   const reviewed = new Set(entriesOf(readFileSync(`${import.meta.dirname}/node-names.txt`, 'utf8')))
   t.ok(entriesOf(names).includes('Temporal.Now: instant'))
   t.strictSame(

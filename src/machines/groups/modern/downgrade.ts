@@ -1,5 +1,6 @@
 /** Converts a consumer group into a classic group when the last member of the consumer protocol is gone. */
 
+import { unpooledCopy } from '../../../base/buffer-pool.ts'
 import { encodeSubscription } from '../../../protocol/consumer-protocol.ts'
 import type { JoinCommand } from '../commands.ts'
 import { Draft, type GroupDecision } from '../draft.ts'
@@ -68,7 +69,9 @@ function classicGroup({ group: modern, context }: Edit, leaving: ReadonlySet<str
     if (classic === null || leaving.has(id)) continue
     group.members.set(id, {
       ...{ id, instanceId, clientId, clientHost, rebalanceTimeoutMs, ...classic },
-      assignment: classicAssignment(progress.assigned, classic.protocols, context.cluster.topics),
+      assignment: unpooledCopy(
+        classicAssignment(progress.assigned, classic.protocols, context.cluster.topics),
+      ),
       waiting: null,
       isNew: false,
     })
