@@ -84,10 +84,11 @@ for (const { name, args, metric, columns, skip = false } of selectedUnits(units)
       timeoutMs: timeout,
     })
     test.equal(code, 0, 'it succeeds', { stderr })
-    const rows = String(stdout)
-      .split('\n')
-      .map((line) => line.split('│').map((cell) => cell.trim()))
-    const values = rows.find((cells) => cells[2] === metric)?.slice(3, 3 + columns) ?? []
+    const lines = String(stdout).split('\n')
+    const head = lines.find((line) => line.startsWith('workload ')) ?? ''
+    const starts = [...head.matchAll(/(?<=^| {2})\S/g)].map(({ index }) => index)
+    const rows = lines.map((line) => starts.map((start, at) => line.slice(start, starts[at + 1]).trim()))
+    const values = rows.find((cells) => cells[1] === metric)?.slice(2, 2 + columns) ?? []
     test.equal(values.filter((cell) => Number.parseFloat(cell) > 0).length, columns, metric, {
       stdout: String(stdout),
     })

@@ -1,4 +1,4 @@
-/** Fits a table to the width of a terminal. */
+/** Lays out a table, and fits it to the width of a terminal. */
 
 const gap = 2
 /** Text in a narrower column is harder to read than a list of fields. */
@@ -7,6 +7,7 @@ const columnWidthMin = 12
 /**
  * Returns the lines of the table. If it is too wide, the `abbreviated` columns lose the middle of their text, and then
  * the widest columns wrap. Numbers and IP addresses stay whole. If that is not enough, each row becomes a list of fields.
+ * @param widthMax Infinity for a pipe
  */
 export function layOutTable(
   head: readonly string[],
@@ -88,9 +89,16 @@ function take(characters: Iterable<string>, width: number): string[] {
   return taken
 }
 
+const emojiSequence = /\p{RGI_Emoji}/gv
 const wide = /[\p{sc=Han}\p{sc=Hangul}\p{Emoji_Presentation}\u3000-\u30ff\uff01-\uff60]/gu
 
 /** East Asian characters and emoji take two cells of a terminal, and combining marks take none. */
 function widthOf(text: string): number {
-  return Array.from(text.replace(/[\p{Mn}\p{Me}\p{Cf}]/gu, '').replace(wide, '  ')).length
+  if (/^[ -~]*$/.test(text)) return text.length
+  return Array.from(
+    text
+      .replace(emojiSequence, '  ')
+      .replace(/[\p{Mn}\p{Me}\p{Cf}]/gu, '')
+      .replace(wide, '  '),
+  ).length
 }

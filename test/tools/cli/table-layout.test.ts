@@ -23,3 +23,19 @@ t.test('at every width, all text is there and no line is too long', async (t) =>
   })
   t.strictSame(wrong, [])
 })
+
+t.test('in a pipe, each row is one line, and an emoji sequence takes two cells', async (t) => {
+  const long = 'word '.repeat(100).trim()
+  t.strictSame(
+    layOutTable(
+      ['A', 'B'],
+      [
+        ['👩‍💻', long],
+        ['❤️', ''],
+        ['🇩🇪', '1'],
+      ],
+      Infinity,
+    ),
+    ['A   B', `👩‍💻  ${long}`, '❤️', '🇩🇪  1'],
+  )
+})
