@@ -149,8 +149,8 @@ export class Snapshots {
   }
 
   /**
-   * Resolves when the snapshot is stored, and waits for elections as `send` does. The brokers then remove the records
-   * and snapshots that it replaces.
+   * Resolves when the snapshot is stored, and waits for elections as `send` does. The brokers remove the records
+   * and snapshots that it replaces after `lograft.snapshot.undo.ms`, by default one day.
    * @throws SnapshotRefused with the code OFFSET_OUT_OF_RANGE below the log start offset or above the last stable
    *   offset, DUPLICATE_RESOURCE when a snapshot at this or a later offset exists, INVALID_RECORD when the content did
    *   not arrive whole (an overlapping save has trimmed it, or less than 512 KiB arrived in an hour: save again),

@@ -16,7 +16,6 @@ import type { TableSettings } from './table-settings.ts'
 type Configs = { readonly [name: string]: string }
 
 const dayMs = 86_400_000
-const undoConfig = 'lograft.snapshot.undo.ms'
 
 export class TableTopic {
   readonly name: string
@@ -31,8 +30,6 @@ export class TableTopic {
   readonly #settings: TableSettings
   #mayDescribeConfigs = true
   #hasReadConfigs = false
-  /** Whether the topic does not set an undo period, not even one of 0. */
-  #lacksUndo = false
 
   private constructor(cluster: Cluster, settings: TableSettings, found: TopicMetadata) {
     this.#cluster = cluster
@@ -49,8 +46,6 @@ export class TableTopic {
     const topic = new TableTopic(cluster, settings, await cluster.topic(name))
     await cluster.retryUntilTopicExists(`configs of topic ${name}`, () => topic.readConfigs())
     if (topic.hazard !== null) throw topic.hazard
-    if (topic.#lacksUndo && settings.snapshot?.every !== undefined && !settings.snapshot.keepHistory)
-      topic.warn(`a wrong snapshot cannot be undone: set ${undoConfig} on the topic`)
     return topic
   }
 
@@ -78,7 +73,6 @@ export class TableTopic {
       this.#hasReadConfigs = true
       this.hazard = hazardOf(this.#settings, configs)
       this.initialPartitions = Number(configs[initialPartitionsConfig]) || undefined
-      this.#lacksUndo = !found.some((config) => config.name === undoConfig && config.source === 'topic')
       this.tombstoneRetentionMs = configs['cleanup.policy']?.includes('compact')
         ? Number(configs['delete.retention.ms'])
         : Infinity
@@ -162,7 +156,8 @@ function valueConfigs({ configs = {} }: TableSettings): Configs {
 /** Apache Kafka has no snapshots. */
 async function eventConfigs(cluster: Cluster): Promise<Configs> {
   if (findFeatureLevel(await describeFeatures(cluster)) === undefined) return { 'cleanup.policy': 'delete' }
-  return { 'cleanup.policy': 'snapshot', [undoConfig]: `${dayMs}` }
+  // A broker of 0.11 has no undo period by default, and may lead the topic during an upgrade or after a rollback.
+  return { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': `${dayMs}` }
 }
 
 function hazardOf({ topic, fold, snapshot }: TableSettings, configs: Configs): TableFailed | null {

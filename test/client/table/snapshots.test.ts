@@ -208,12 +208,6 @@ test('a different evolve with the same version is reported', async (t, { client,
   t.match(logged.join(), /snapshot at offset 1 differs/)
 })
 
-test('a topic that has not chosen an undo period is reported', async (t, { client, logged }) => {
-  await client.admin().createTopics([{ name: topic, configs: { 'cleanup.policy': 'snapshot' } }])
-  await addOne(client, first)
-  t.match(logged.join(), /lograft.snapshot.undo.ms/)
-})
-
 test('new instances agree although old code saves a snapshot between their starts', async (t, { client }) => {
   const unlikeReplay = { ...second, snapshot: { version: 2, migrate: (count: number) => count } }
   await addOne(client, first)
