@@ -34,13 +34,16 @@ async function saveRegularly(t: Test, name: string, bytes: number, everyMinutes:
   const content = Buffer.alloc(bytes, 'state')
   await append(client, minutes / everyMinutes)
   const seen = { copies: 0, youngestDeleted: Infinity, oldestKept: 0 }
+  const savedAt = new Map<number, number>()
   for (let offset = 1; offset * everyMinutes <= minutes; offset++) {
+    savedAt.set(offset, cluster.clock.now())
     await client.snapshots.save({ ...carts, name, offset, content })
     const [disk] = await client.admin().describeLogDirs()
     const stored = sumOf(disk?.partitions ?? [], (one) => (one.topic === storage.topic ? one.bytes : 0))
     const start = await logStart(client)
     // The record before an offset is first covered by the snapshot at that offset.
-    const ageAt = (covering: number) => (offset - covering) * everyMinutes
+    const ageAt = (covering: number) =>
+      Math.round((cluster.clock.now() - (savedAt.get(covering) ?? 0)) / 60_000)
     seen.copies = Math.max(seen.copies, stored / bytes)
     seen.oldestKept = Math.max(seen.oldestKept, ageAt(start + 1))
     if (start > 0) seen.youngestDeleted = Math.min(seen.youngestDeleted, ageAt(start))
