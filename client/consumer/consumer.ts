@@ -74,13 +74,6 @@ export interface ConsumerPosition extends TopicPartition {
   readonly lag: number
 }
 
-/** Offsets that a partition had when a consumer with `stopAtEnd` began, and that an open transaction kept it from reading. */
-export interface HeldBackRange extends TopicPartition {
-  readonly from: number
-  /** The offset after the last one. */
-  readonly to: number
-}
-
 /** How many records of one partition a loop gets in a row. Fewer would cost time with many idle partitions. */
 const recordsPerTurn = 64
 /**
@@ -91,7 +84,6 @@ const loopDrainMs = 4_000
 /** A consumer whose loop has ended counts as abandoned after this long without another loop or `close`. */
 const abandonedMs = 3_000
 const deliveriesMaxDefault = 5
-const namedRangesMax = 5
 
 /**
  * Reads records in a `for await` loop, in batches, or with `run`. Partitions take turns of 64 records (up to 100 ms in
@@ -100,8 +92,6 @@ const namedRangesMax = 5
 export class Consumer implements AsyncIterable<ConsumerRecord> {
   /** @internal Its loop, handlers and hooks may use the client's producers, which must therefore stay open for them. */
   readonly closesFirst = true
-  /** @internal False for a search that precedes the actual read. */
-  warnsOfHeldBack = true
   readonly #cluster: Cluster
   readonly #createProducer: CreateProducer
   readonly #settings: ConsumerSettings
@@ -178,16 +168,6 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
       const lag = position < 0 || readableEnd < 0 ? -1 : Math.max(0, readableEnd - position)
       return { topic, partition, position, committed, highWatermark, lag }
     })
-  }
-
-  /** With `stopAtEnd`: what open transactions keep the loop from reading. If it is empty after the loop, nothing is missing. */
-  get heldBack(): readonly HeldBackRange[] {
-    return this.#delivery.readers.flatMap(
-      ({ topic, partition, stopAt, delivered, firstHighWatermark: to }) => {
-        const from = Math.max(stopAt, delivered)
-        return from < to ? [{ topic, partition, from, to }] : []
-      },
-    )
   }
 
   /** The paused partitions, including those that a rebalance in progress may return. */
@@ -318,7 +298,6 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
       this.#start()
       return delivery.dispatch(dispatcher, () => this.#isFinished())
     })
-    this.#warnOfHeldBack()
   }
 
   /**
@@ -403,6 +382,11 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
     const committed =
       offsets === undefined ? this.#committer.commitDelivered() : this.#committer.commit(offsets)
     await abortable(committed, 'commit', options.signal)
+  }
+
+  /** @internal Before the first loop: `stopAtEnd` ends at a partition's first open transaction, and does not wait. */
+  stopAtOpenTransactions(): void {
+    this.#delivery.fetcher.endIsolation = this.#settings.isolation
   }
 
   /** @internal False when the consumer is closed, or has read to the end with `stopAtEnd`. */
@@ -512,9 +496,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
       if (this.#closing === null) this.#start()
       const next = delivery.next({ ...source, take }, () => isLeft() || this.#isFinished())
       next.then(({ done }) => {
-        if (done !== true || isLeft()) return
-        this.#warnOfHeldBack()
-        onEnd()
+        if (done === true && !isLeft()) onEnd()
       }, onEnd)
       return next
     }
@@ -578,19 +560,6 @@ export class Consumer implements AsyncIterable<ConsumerRecord> {
     this.#idle = { timer: null }
     this.#delivery.fetcher.suspend()
     this.#lifetime.unregister()
-  }
-
-  #warnOfHeldBack(): void {
-    const ranges = this.warnsOfHeldBack && this.#isFinished() ? this.heldBack : []
-    if (ranges.length === 0) return
-    const named = ranges
-      .slice(0, namedRangesMax)
-      .map((one) => `${partitionName(one)} from offset ${one.from}`)
-    const more = ranges.length > named.length ? ` and ${ranges.length - named.length} more` : ''
-    this.#cluster.settings.logger.warn(
-      { heldBack: ranges },
-      `consumer: an open transaction holds back ${named.join(', ')}${more}; read again when it has ended`,
-    )
   }
 
   #warnOfIdling(): void {

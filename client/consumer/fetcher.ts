@@ -10,6 +10,7 @@ import type { CancellationScope } from '../base/cancellation-scope.ts'
 import { channels } from '../base/diagnostics.ts'
 import { asKafkaError, KafkaError, NoOffset, readError, refused } from '../base/errors.ts'
 import { mapConcurrently } from '../base/map-concurrently.ts'
+import type { Isolation } from '../base/offsets.ts'
 import { ScheduledTask } from '../base/scheduled-task.ts'
 import type { ConnectionPurpose } from '../connection/broker-pool.ts'
 import type { Cluster } from '../connection/cluster.ts'
@@ -24,6 +25,7 @@ import { isOfDeletedTopic, type PartitionReader } from './partition-reader.ts'
 import { PositionResets } from './position-resets.ts'
 import { ReadReplicas } from './read-replicas.ts'
 import { findStartPositions, type StartPosition } from './start-positions.ts'
+import { checkTransactionWait } from './transaction-wait.ts'
 import { findTruncations } from './truncation.ts'
 
 export interface FetcherListener {
@@ -44,6 +46,8 @@ const wantsFetch = (reader: PartitionReader): boolean =>
   reader.hasPosition && reader.wantsData && reader.position < reader.stopAt
 
 export class Fetcher {
+  /** With 'read_committed', `stopAtEnd` stops at the first open transaction. */
+  endIsolation: Isolation = 'read_uncommitted'
   readonly #cluster: Cluster
   readonly #settings: ConsumerSettings
   readonly #purpose: ConnectionPurpose
@@ -235,6 +239,17 @@ export class Fetcher {
         if (followed.has(reader)) this.#handleFollowerResponse(reader, partition)
         // Otherwise the next run fetches from the new leader.
         else if (!isLeaderKnown) this.#handleResponse(reader, partition)
+      }
+      if (this.#settings.stopAtEnd && this.#state === 'running') {
+        // A fetch session omits the partitions in which nothing has changed.
+        const refusedFor = new Set(
+          [...partitions].filter(([, { errorCode }]) => errorCode !== 0).map(([reader]) => reader),
+        )
+        const fetched = readers.filter(
+          (reader, i) => reader.version === versions[i] && reader.failures === 0 && !refusedFor.has(reader),
+        )
+        const overdue = checkTransactionWait(this.#cluster, this.#readers, fetched)
+        if (overdue !== null) this.#fail(overdue)
       }
     } catch (cause) {
       const error = asKafkaError(cause)
@@ -534,9 +549,9 @@ export class Fetcher {
       const defaultOf = (reader: PartitionReader) =>
         first?.positionOf(reader) ?? this.#settings.extension?.fromOf?.(reader.topic) ?? 'beginning'
       const isCurrent = ({ reader }: StartPosition): boolean => reader.version === versions.get(reader)
-      const found = (await findStartPositions(this.#cluster, this.#settings, readers, defaultOf)).filter(
-        isCurrent,
-      )
+      const found = (
+        await findStartPositions(this.#cluster, this.#settings, readers, defaultOf, this.endIsolation)
+      ).filter(isCurrent)
       const toCommit = new Set(found.filter((start) => first?.needsCommit(start)))
       this.#place(found.filter((start) => !toCommit.has(start)))
       if (toCommit.size > 0 && (await first?.commit([...toCommit])))

@@ -87,8 +87,8 @@ export class PartitionReader {
   readableEnd = -1
   /** With `stopAtEnd`, the end that the partition had at first; else Infinity. */
   stopAt = Infinity
-  /** The high watermark from just before `stopAt` was looked up, if an open transaction can keep that lower; else -1. */
-  firstHighWatermark = -1
+  /** Monotonic milliseconds at which an open transaction first kept the reader from `stopAt`. */
+  heldSince: number | null = null
   isPaused = false
   /** The dispatcher takes no more records for now, as behind a stuck one. Like a paused partition, it must not fill the buffer. */
   isStalled = false
@@ -201,6 +201,7 @@ export class PartitionReader {
     this.startedAt = null
     this.soughtTo = null
     this.stopAt = Infinity
+    this.heldSince = null
     this.topicId = null
     // The position may now belong to a new topic, of which the brokers hear at different times.
     this.missingSince = null

@@ -75,6 +75,6 @@ export class RevokedReaders {
     // After a switch to a standby, the member rejoins before it can commit where it continues there.
     else if (!former.hasPosition) reader.uncommittedStart ??= former.uncommittedStart
     reader.stopAt = former.stopAt
-    reader.firstHighWatermark = former.firstHighWatermark
+    reader.heldSince = former.heldSince
   }
 }

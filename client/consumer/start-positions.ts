@@ -24,6 +24,7 @@ export interface StartPosition extends ReaderOffset {
 /**
  * With `stopAtEnd`, also sets `stopAt` of the readers that have none.
  * @param defaultOf where a group starts without a committed offset
+ * @param endIsolation decides whether `stopAt` is the high watermark or the last stable offset
  * @throws KafkaError
  */
 export async function findStartPositions(
@@ -31,10 +32,13 @@ export async function findStartPositions(
   settings: ConsumerSettings,
   readers: readonly PartitionReader[],
   defaultOf: (reader: PartitionReader) => Position,
+  endIsolation: Isolation,
 ): Promise<StartPosition[]> {
   const { groupId, isolation, stopAtEnd } = settings
   const endless = stopAtEnd ? readers.filter(({ stopAt }) => stopAt === Infinity) : []
-  if (endless.length > 0) await findEnds(cluster, endless, isolation)
+  if (endless.length > 0)
+    for (const { reader, offset } of await offsetsOf(cluster, endless, () => 'end', endIsolation))
+      reader.stopAt = offset
   const inGroup = readers.filter((reader) => reader.start === 'committed')
   const committed =
     groupId === null || inGroup.length === 0
@@ -77,19 +81,6 @@ export async function findStartPositions(
   ]
 }
 
-/** The high watermarks are read first, so that a lower end can only be due to an open transaction. */
-async function findEnds(
-  cluster: Cluster,
-  readers: readonly PartitionReader[],
-  isolation: Isolation,
-): Promise<void> {
-  if (isolation === 'read_committed')
-    for (const { reader, offset } of await offsetsOf(cluster, readers, () => 'end', 'read_uncommitted'))
-      reader.firstHighWatermark = offset
-  for (const { reader, offset } of await offsetsOf(cluster, readers, () => 'end', isolation))
-    reader.stopAt = offset
-}
-
 /**
  * With `stopAtEnd` a restored state may count as complete without any fetch, so the end must be that of its own
  * topic, and not before it. ListOffsets only knows the names of topics.
@@ -123,7 +114,7 @@ async function findEarlierEnds(
 ): Promise<ReadonlyMap<PartitionReader, number>> {
   const offsets = new Map(starts.map(({ reader, offset }) => [reader, offset]))
   const doubtful = starts.filter(({ reader, offset }) => offset > reader.stopAt).map(({ reader }) => reader)
-  // With read_committed, `stopAt` is the last stable offset, and a start may lie between that and the end.
+  // A start may lie between `stopAt` and the present end.
   const ends = await offsetsOf(cluster, doubtful, () => 'end', 'read_uncommitted')
   return new Map(
     ends

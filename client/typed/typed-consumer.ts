@@ -6,7 +6,7 @@ import type { OffsetToCommit, Position } from '../base/offsets.ts'
 import type { TopicPartition } from '../base/partition.ts'
 import type { ConsumerRecord } from '../base/record.ts'
 import type { TopicTypes } from '../base/serdes.ts'
-import type { Consumer, ConsumerBatch, ConsumerPosition, HeldBackRange } from '../consumer/consumer.ts'
+import type { Consumer, ConsumerBatch, ConsumerPosition } from '../consumer/consumer.ts'
 import type { StepIterator } from '../consumer/record-delivery.ts'
 import { type Decoder, type Handler, RejectRecord, refuseOptions } from '../handlers/handler.ts'
 import type { CallableJobHandler } from '../share/record-lock.ts'
@@ -51,10 +51,6 @@ export class TypedConsumer<T extends TopicTypes, N extends TopicName<T>>
 
   get positions(): readonly (ConsumerPosition & PartitionOf<N>)[] {
     return this.consumer.positions as readonly (ConsumerPosition & PartitionOf<N>)[]
-  }
-
-  get heldBack(): readonly (HeldBackRange & PartitionOf<N>)[] {
-    return this.consumer.heldBack as readonly (HeldBackRange & PartitionOf<N>)[]
   }
 
   get paused(): readonly PartitionOf<N>[] {

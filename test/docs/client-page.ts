@@ -29,7 +29,7 @@ export const defaults: Readonly<Record<string, object>> = {
 const chapters = {
   'Connecting': ['Client', 'ClientOptions', 'PasswordOptions', 'OAuthBearerOptions', 'BearerToken', 'ClientEvents'],
   'Producing': ['Producer', 'ProducerOptions', 'ProducerRecord', 'RecordMetadata', 'Append', 'Transaction'],
-  'Consuming': ['Consumer', 'ConsumerOptions', 'RebalanceHooks', 'ConsumerRecord', 'ConsumerPosition', 'HeldBackRange'],
+  'Consuming': ['Consumer', 'ConsumerOptions', 'RebalanceHooks', 'ConsumerRecord', 'ConsumerPosition'],
   'Handlers': ['HandlerOptions', 'HandlerContext', 'DeliveredRecord', 'DeadLetterOptions', 'FailedDelivery', 'FailureDescription', 'FailureCause'],
   'Queues': ['QueueOptions', 'CreatedQueue', 'QueueDescription', 'DeleteQueueOptions', 'DeletedQueue', 'ShareConsumer', 'ShareConsumerOptions', 'JobContext', 'Acknowledgement'],
   'Tables': ['Table', 'EventTable', 'ValueTable', 'TableOptions', 'EventTableOptions', 'TableSnapshotOptions', 'TableCallOptions'],

@@ -216,13 +216,14 @@ export class SimulatedCluster extends Machines<VirtualClock> {
     })
   }
 
-  /** The committed records, as `<offset> <value>`. */
+  /** The committed records before the first open transaction, as `<offset> <value>`. */
   async consume(topic: string): Promise<string[]> {
     return await this.withClient(async (client) => {
       const options = { from: 'beginning', stopAtEnd: true, isolation: 'read_committed' } as const
       const records: string[] = []
-      for await (const { offset, value } of client.consumer({ topics: [topic], ...options }))
-        records.push(`${offset} ${value}`)
+      const consumer = client.consumer({ topics: [topic], ...options })
+      consumer.stopAtOpenTransactions()
+      for await (const { offset, value } of consumer) records.push(`${offset} ${value}`)
       return records
     })
   }

@@ -51,9 +51,10 @@ export function readRoutes(app: FastifyInstance, context: HttpContext, shutdown:
   serve(app, recordApi['GET /api/topics/:topic/records'], access, async (request, reply) => {
     const accept = request.raw.headers.accept ?? ''
     if (accept.includes('text/event-stream')) return await tails.serve(request, reply)
-    const { records, cursor, bounds } = await withTopic(context, request, reply, (source) =>
+    const { records, cursor, bounds, heldBack } = await withTopic(context, request, reply, (source) =>
       readList(source, request.query),
     )
+    if (heldBack.length > 0) reply.header('lograft-held-back', heldBack.length)
     const lateStarts = await lateStartsIn(request, bounds)
     if (lateStarts.length > 0) reply.header('lograft-late-starts', lateStarts.length)
     if (cursor.length <= cursorHeaderMax) reply.header('lograft-cursor', cursor)
@@ -65,7 +66,7 @@ export function readRoutes(app: FastifyInstance, context: HttpContext, shutdown:
     const { records, ...rest } = await withTopic(context, request, reply, async (source) => {
       const { positions, bounds } = await startOf(source, request.query)
       const previous = positions.cursor
-      const heldBack = request.query.isolation === 'read_committed' ? await heldBackOf(source, bounds) : []
+      const heldBack = await heldBackOf(source, bounds, request.query)
       const lateStarts = await lateStartsIn(request, bounds)
       return {
         ...(await readPage(source, positions, bounds, request.query)),
@@ -91,7 +92,12 @@ export function readRoutes(app: FastifyInstance, context: HttpContext, shutdown:
 }
 
 /** Returns the offsets after the ends of a page that an open transaction keeps from being read. */
-async function heldBackOf({ reader }: PageSource, { ends }: Bounds): Promise<Gap[]> {
+async function heldBackOf(
+  { reader }: PageSource,
+  { ends }: Bounds,
+  { isolation }: Pick<ReadQuery, 'isolation'>,
+): Promise<Gap[]> {
+  if (isolation !== 'read_committed') return []
   const ranges = [...(await reader.listOffsets([...ends.keys()], 'highWatermark'))]
     .map(([partition, to]) => ({ partition, from: ends.get(partition) ?? to, to }))
     .filter(({ from, to }) => from < to)
@@ -111,7 +117,7 @@ async function heldBackOf({ reader }: PageSource, { ends }: Bounds): Promise<Gap
 async function readList(
   source: PageSource,
   query: ReadQuery,
-): Promise<Pick<Page, 'records'> & { cursor: string; bounds: Bounds }> {
+): Promise<Pick<Page, 'records'> & { cursor: string; bounds: Bounds; heldBack: Gap[] }> {
   const { reader, clock } = source
   const { name, partitionCount } = reader.topic
   const isFromOffset =
@@ -123,11 +129,12 @@ async function readList(
     throw new HttpProblem(400, 'Ambiguous offset', detail)
   }
   const { positions, bounds } = await startOf(source, query)
+  const heldBack = await heldBackOf(source, bounds, query)
   const deadlineMs = clock.monotonic() + listMs
   while (clock.monotonic() < deadlineMs) {
     const { records, more, gaps } = await readPage(source, positions, bounds, query)
     if (query.order === 'oldest' || isFromOffset) refuseGaps(name, gaps)
-    if (records.length > 0 || !more) return { records, cursor: positions.cursor, bounds }
+    if (records.length > 0 || !more) return { records, cursor: positions.cursor, bounds, heldBack }
   }
   const detail = `no record was found within ${listMs / 1000} s: ${name}/records/page continues the search page by page`
   throw new HttpProblem(503, 'Search too long', detail)

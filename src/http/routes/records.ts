@@ -330,7 +330,7 @@ export const recordApi = routes('records', {
     summary: 'Read records as a list, or follow them live',
     description:
       'The response header Lograft-Cursor continues a list. It is left out above 2 KiB, so use pages for more than a few ' +
-      'hundred partitions. A gap in a list is status 410, and the header Lograft-Late-Starts counts the partitions that may lack records because they begin after `since`. With Accept: text/event-stream the response is a live ' +
+      'hundred partitions. A gap in a list is status 410, and the header Lograft-Late-Starts counts the partitions that may lack records because they begin after `since`. Lograft-Held-Back counts those whose newest records cannot be read until an open transaction ends. With Accept: text/event-stream the response is a live ' +
       'tail, and order=newest starts it with the newest `limit` records.',
     params: TopicParams,
     query: ReadQuery,

@@ -42,7 +42,7 @@ export async function checkIsDeadLetterTopic(client: Client, topic: string): Pro
     if (values.get(topic) === 'true') return
   }
   let sampled = 0
-  for await (const { selected } of readSelection(client, topic, {}, new Map())) {
+  for await (const { selected } of readSelection(client, topic, {}, new Map(), { waits: false })) {
     if (selected.some(({ letter }) => letter !== null)) return
     sampled += selected.length
     if (sampled >= sampledMax) break

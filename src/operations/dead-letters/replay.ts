@@ -111,7 +111,11 @@ export async function* replay(
   const { topic, topicId, selection, destinations, lastOffsets, marks } = plan
   const sender = new Sender(client, destinations, selection)
   const marker = new Marker(client, topic, selection)
-  for await (const { selected, consumer } of readSelection(client, topic, selection, marks, signal)) {
+  // Every planned record precedes the transactions that are open now.
+  for await (const { selected, consumer } of readSelection(client, topic, selection, marks, {
+    signal,
+    waits: false,
+  })) {
     if ((await describe(client, topic))?.topicId !== topicId)
       throw new OperationFailed(
         `the replay has stopped, because topic ${topic} was deleted and created again`,

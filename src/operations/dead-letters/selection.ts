@@ -118,7 +118,7 @@ async function assignmentsOf(
 }
 
 /**
- * Reads committed records up to the present end.
+ * Reads committed records up to the present end, or without `waits` up to the first open transaction of each partition.
  * @throws OperationFailed if the group cannot be resumed; at the end, if a record that was named has not been found
  */
 export async function* readSelection(
@@ -126,7 +126,7 @@ export async function* readSelection(
   topic: string,
   flags: SelectionFlags,
   marks: TopicMarks,
-  signal?: AbortSignal,
+  { signal, waits = true }: { readonly signal?: AbortSignal; readonly waits?: boolean } = {},
 ): AsyncGenerator<SelectedBatch> {
   const positions = await startOffsets(client, topic, flags, marks)
   const described = await client.admin().describeTopics([topic])
@@ -142,6 +142,7 @@ export async function* readSelection(
     stopAtEnd: true,
     batchRecordsMax,
   })
+  if (!waits) consumer.stopAtOpenTransactions()
   const advanceTo = (record: ConsumerRecord): Selected => {
     const { partition, offset, headers } = record
     const previousEnd = positions.get(partition) ?? (from === undefined ? 0 : offset)

@@ -5,6 +5,8 @@ import type { Isolation } from '../../../client/internal.ts'
 interface Search {
   readonly last: number
   readonly isolation: Isolation
+  /** Whether the records behind open transactions count, as for a read that will wait for them. */
+  readonly waits: boolean
   readonly signal: AbortSignal
 }
 
@@ -48,7 +50,7 @@ export async function findLastRecords(
 async function lastOffsets(
   client: Client,
   assignments: readonly Start[],
-  { last, isolation, signal }: Search,
+  { last, isolation, waits, signal }: Search,
 ): Promise<Map<number, number[]>> {
   const offsets = new Map<number, number[]>(assignments.map(({ partition }) => [partition, []]))
   const consumer = client.consumer({
@@ -58,7 +60,7 @@ async function lastOffsets(
     stopAtEnd: true,
     offsetReset: 'earliest',
   })
-  consumer.warnsOfHeldBack = false
+  if (!waits) consumer.stopAtOpenTransactions()
   for await (const { partition, records } of consumer.batches()) {
     const kept = offsets.get(partition) ?? []
     for (const { offset } of records) kept.push(offset)

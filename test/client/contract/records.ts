@@ -182,11 +182,7 @@ export async function records(t: Test, { client, newTopic, fill }: ContractConte
       values(
         await readAll(client.consumer({ topics: [topic], from: 'beginning', stopAtEnd: true, isolation })),
       )
-    t.same(
-      await read('read_committed'),
-      ['committed 1', 'committed 2', '0/0'],
-      'up to the first that is undecided',
-    )
+    const waiting = read('read_committed')
     t.equal((await read('read_uncommitted')).length, 8)
     const following = client.consumer({ topics: [topic], from: 'beginning', isolation: 'read_committed' })
     const seen: string[] = []
@@ -197,5 +193,6 @@ export async function records(t: Test, { client, newTopic, fill }: ContractConte
     }
     await following.close()
     t.same(seen.slice(3), ['0/0'], 'aborted records are skipped, later ones are read')
+    t.same(await waiting, ['committed 1', 'committed 2', '0/0', '0/0'], 'stopAtEnd waits for the outcome')
   })
 }

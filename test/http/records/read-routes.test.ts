@@ -43,7 +43,7 @@ t.test('the newest records of 300 partitions come first, and `previous` leads ba
   t.match(await request('GET', `${records}?partition=1&cursor=${first.next}`), { status: 400 })
 })
 
-t.test('a read leaves out aborted transactions, and a page says where an open one stops it', async (t) => {
+t.test('a read leaves out aborted transactions, and says where an open one stops it', async (t) => {
   const { client, request } = await start(t, 1, 1)
   const producer = client.producer({ transactionalId: 'a' })
   const aborted = producer.transaction()
@@ -58,6 +58,12 @@ t.test('a read leaves out aborted transactions, and a page says where an open on
   const page = async (query = '') => (await request('GET', `${records}/page?${query}`)).body
   t.match(await page(), whole({ more: false, heldBack: [{ partition: 0, from: 3, to: 4 }] }))
   t.notOk('heldBack' in Object(await page('isolation=read_uncommitted')))
+  const header = async (query = '') =>
+    (await request('GET', `${records}?${query}`)).headers.get('lograft-held-back')
+  t.strictSame(
+    [await header(), await header('order=newest'), await header('isolation=read_uncommitted')],
+    ['1', '1', null],
+  )
   await open.abort()
 })
 

@@ -140,7 +140,9 @@ export class CompactionWorkload implements Workload {
         stopAtEnd: true,
         rack: consumerRack(this.#context, process),
       } as const
-      for await (const { key, value, offset } of client.consumer({ topics: [compactedTopic], ...options }))
+      const consumer = client.consumer({ topics: [compactedTopic], ...options })
+      consumer.stopAtOpenTransactions()
+      for await (const { key, value, offset } of consumer)
         records.push({ offset, key: String(key), number: numberOf(value?.toString() ?? null) })
       return read
     } catch (error) {

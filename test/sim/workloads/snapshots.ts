@@ -216,6 +216,7 @@ export class SnapshotWorkload {
       isolation: 'read_committed',
       restore: (snapshot) => this.#restore('final', snapshot, state),
     })
+    consumer.stopAtOpenTransactions()
     for await (const { offset, value } of consumer) this.#applyEvent('final', state, offset, String(value))
     if ((consumer.positions[0]?.position ?? 0) < (end?.offset ?? 0)) return 'a transaction is open'
     this.#states.checkFinal(state, described?.topicId ?? '')

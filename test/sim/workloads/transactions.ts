@@ -241,6 +241,7 @@ export class TransactionWorkload {
       rack: context.rackOf?.(process) ?? '',
       onTruncated: ({ partition }) => context.violate(`${process}: ${topic}-${partition} was truncated`),
     })
+    consumer.stopAtOpenTransactions()
     try {
       for await (const batch of consumer.batches()) {
         const key = partitionName(batch)

@@ -170,7 +170,7 @@ async function consumerOptions(
   const { partition, from, isolation } = flags
   const stopAtEnd = flags.exitAtEnd === true
   if (isLast(from)) {
-    const search = { last: from.last, isolation, signal: interrupted }
+    const search = { last: from.last, isolation, waits: stopAtEnd, signal: interrupted }
     return {
       assignments: await findLastRecords(client, partitions, search),
       offsetReset: 'earliest',

@@ -21,6 +21,7 @@ import { defaultDeadLetterTopic } from '../../../protocol/queues.ts'
 import { type ConfirmFlags, confirmOnCluster, willAsk } from '../confirm.ts'
 import { CommandError, UsageError } from '../errors.ts'
 import { count, visibleJson } from '../format.ts'
+import { warnOfOpenTransactions } from '../partial-reads.ts'
 import { storedRecordToJson } from '../record-format.ts'
 import { interruptSignal, isOutputClosed, print, printJson, printMessage, printTable } from '../terminal.ts'
 import { type ClientFlags, withClient } from '../with-client.ts'
@@ -50,8 +51,9 @@ export function runDeadLetterList(topic: string, flags: ListFlags): Promise<void
     const usesMarks = flags.pending === true || process.stdout.isTTY
     const marks = usesMarks ? await new Marker(client, topic, flags).read() : new Map()
     const originals = flags.originals === true ? new Originals(client.admin()) : null
+    await warnOfOpenTransactions(client.admin(), topic)
     let total = 0
-    for await (const { selected } of readSelection(client, topic, flags, marks)) {
+    for await (const { selected } of readSelection(client, topic, flags, marks, { waits: false })) {
       total += selected.length
       for (const stored of isTable ? selected.slice(0, rowsMax - rows.length) : selected) {
         const one = originals === null ? stored : await withOriginal(stored, originals)

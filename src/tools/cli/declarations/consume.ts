@@ -33,7 +33,7 @@ export function addConsume(root: Command): void {
     .option('--format <FORMAT>', 'the format of a record, see below (default: %v\\n)')
     .option(
       '--exit-at-end',
-      'stop where the partitions ended when the command started, or at an open transaction',
+      'stop where the partitions ended when the command started; fail if an open transaction prevents that for a minute',
     )
     .addOption(isolationOption())
     .addHelpText(

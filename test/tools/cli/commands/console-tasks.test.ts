@@ -124,7 +124,7 @@ t.test('a filter decodes the values that name a schema, or fails', async (t) => 
   })
 })
 
-t.test('consume skips aborted transactions, and says where an open one ends it', async (t) => {
+t.test('consume skips aborted transactions, and waits for an open one', async (t) => {
   await admin.createTopics([{ name: 'paid', partitions: 1 }])
   const bank = client.producer({ transactionalId: 'bank' })
   const begin = async (value: string) => {
@@ -139,14 +139,17 @@ t.test('consume skips aborted transactions, and says where an open one ends it',
   const open = await begin('c')
   await producer.send({ topic: 'paid', value: 'd' })
   const consume = (flags = '') => run(`consume paid --exit-at-end --format %v ${flags}`.trim())
-  const held = /^.*open transaction holds back paid-0 from offset 8;.*\n$/
-  t.match(await consume(), { code: 0, stdout: /^ab$/, stderr: held })
-  t.match(await consume('--from -1'), { stdout: /^b$/, stderr: held })
   t.match(await consume('--count 2'), { stdout: /^ab$/, stderr: /^$/ })
   t.match(await consume('--isolation read_uncommitted'), { stdout: /^axbycd$/, stderr: /^$/ })
+  t.match(await run('consume paid --from -1 --count 1 --format %v'), { stdout: /^b$/, stderr: /^$/ })
+  t.match(await run('dead-letter list paid'), {
+    code: 0,
+    stderr: /holds back the newest records in partition 0 of paid/,
+  })
+  const waiting = consume()
   await open.commit()
-  await cluster.records('paid', { count: 4 })
-  t.match(await consume(), { stdout: /^abcd$/, stderr: /^$/ })
+  t.match(await waiting, { code: 0, stdout: /^abcd$/ })
+  t.match(await consume('--from -1'), { stdout: /^d$/, stderr: /^$/ })
 })
 
 t.test('consume warns if records since its start time may have been deleted', async (t) => {

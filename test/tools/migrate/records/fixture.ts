@@ -74,6 +74,7 @@ export class Side {
     const assignments = [{ topic, partition }]
     const options = { assignments, from: 'beginning', isolation: 'read_committed', stopAtEnd: true } as const
     await using consumer = this.client.consumer(options)
+    consumer.stopAtOpenTransactions()
     const records = []
     for await (const { offset, timestamp, key, value, headers } of consumer)
       records.push({ offset, timestamp, key: key?.toString(), value: value?.toString(), headers })
