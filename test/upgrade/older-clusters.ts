@@ -31,7 +31,8 @@ async function send({ client }: ReleaseCluster, value: string): Promise<void> {
 
 async function checkReplicas(t: Test, cluster: ReleaseCluster, expected: readonly string[]): Promise<void> {
   t.match(await cluster.client.admin().committedOffsets('billing'), whole([{ offset: 7 }]))
-  for (const node of cluster.nodes) {
+  // A newcomer that was refused has no replica.
+  for (const node of cluster.nodes.slice(0, 3)) {
     await cluster.untilInSync()
     const records = await cluster.readFrom(node, 'orders', 0)
     t.strictSame(
