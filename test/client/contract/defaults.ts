@@ -43,6 +43,17 @@ async function groupDefaults(t: Test, context: ContractContext, protocol: Consum
     )
   }
 
+  await t.test('`from` applies to a topic that a group adds', async (t) => {
+    const [topic, added] = [await newTopic(), await newTopic()]
+    await Promise.all([fill(topic, 1), fill(added, 3)])
+    t.same(await read(topic, { from: 'end' }), [])
+    const both = { topics: [topic, added], from: 'end' } as const
+    await fill(topic, 1)
+    t.same(await read(topic, both), ['0/0'])
+    await fill(added, 2)
+    t.same(await read(topic, both), ['0/0', '0/1'])
+  })
+
   await t.test('members that start at the end at once get every new record, and no old one', async (t) => {
     const topic = await newTopic(4)
     await Promise.all([0, 1, 2, 3].map((partition) => fill(topic, 2, partition)))
