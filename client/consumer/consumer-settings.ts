@@ -119,7 +119,7 @@ export interface ConsumerOptions extends HandlerOptions {
    * Ends the loop when every partition has been read to the end that it had at first. Use this instead of comparing
    * offsets with `highWatermark`, because the last offsets may belong to markers, or to aborted or compacted records.
    * With 'read_committed' it waits for the transactions that were open then, and logs that. If one still holds up a partition
-   * after a minute, the loop throws REQUEST_TIMED_OUT, once it has read the other partitions.
+   * after a minute, the loop throws OPEN_TRANSACTION, once it has read the other partitions.
    */
   readonly stopAtEnd?: boolean
   /** enable.auto.commit: commit processed records periodically. On by default with `groupId`. */

@@ -39,7 +39,7 @@ export function checkTransactionWait(
   // The next loop waits anew.
   for (const reader of unfinished) reader.heldSince = null
   return new KafkaError(
-    'REQUEST_TIMED_OUT',
+    'OPEN_TRANSACTION',
     `the end was not reached, because a transaction is still open after ${waitMsMax / 1000} s in ${describe(unfinished)}`,
     {
       advice:

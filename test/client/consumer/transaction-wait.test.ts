@@ -5,7 +5,7 @@ import type { ConsumerOptions } from '../../../client/client.ts'
 import { type Stage, simulated } from '../simulated.ts'
 
 const notice = 'consumer: waiting up to 60 s for an open transaction in jobs-0 at offset 1'
-const overdue = { code: 'REQUEST_TIMED_OUT', message: /still open after 60 s in jobs-0 at offset 1\b/ }
+const overdue = { code: 'OPEN_TRANSACTION', message: /still open after 60 s in jobs-0 at offset 1\b/ }
 
 /** Partition 0 has 'before', 'open' in an open transaction, and 'behind'. Partition 1 has 'other'. */
 async function prepare({ client }: Stage) {
