@@ -118,6 +118,8 @@ export class Migration {
   #reached: Pick<SourceCheckpoint, 'atMs' | 'starts'> = { atMs: -Infinity, starts: new Map() }
   /** The time of the latest checkpoint whose offsets are committed too. */
   #completeAsOfMs = -Infinity
+  /** Until the snapshots have been copied once, the target cannot restore a state whose records the source has deleted. */
+  #hasSnapshots = false
   /** The notes and problems of the last commit, which last while the next one waits. */
   #groupRemarks: Remark[] = []
 
@@ -144,7 +146,10 @@ export class Migration {
       copier: this.#copier,
       isReadOnly: options.isReadOnly === true,
       isContinuous: follow,
-      health: () => ({ asOfMs: this.#completeAsOfMs, problems: this.#log.problems.length }),
+      health: () => ({
+        asOfMs: this.#hasSnapshots ? this.#completeAsOfMs : -Infinity,
+        problems: this.#log.problems.length,
+      }),
     })
     this.#groups = new Groups(source, target, options.groups)
     this.#schemaUse = new SchemaUse(source)
@@ -405,7 +410,10 @@ export class Migration {
       await untilCheckpoint(0)
       const findings = await this.#copyDiscards()
       if (findings.some(isChange)) await untilCheckpoint(this.#nowMs)
-      return this.#copiesSettings && this.#reached.atMs > -Infinity ? this.#apply(findings, 'in order') : []
+      const isDue = this.#copiesSettings && this.#reached.atMs > -Infinity
+      const remarks = isDue ? await this.#apply(findings, 'in order') : []
+      this.#hasSnapshots ||= !remarks.some(isProblem)
+      return remarks
     })
   }
 

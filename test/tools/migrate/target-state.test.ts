@@ -135,6 +135,20 @@ t.test("only its migration discards a standby's snapshots, and only until the pr
   t.match(await target.client.snapshots.list(topic), whole([{ offset: 1 }]))
 })
 
+t.test('a standby is incomplete until it has the snapshots', async (t) => {
+  const sides = await twoTopics(t, { configs: { 'cleanup.policy': 'snapshot' } })
+  await sides.source.client.snapshots.save({ ...first, name: 'totals', offset: 2, content: 'state' })
+  await sides.from.clock.advance('2d')
+  const fault = sides.to.faults.failRequests({ api: 'AlterSnapshots', error: 'INVALID_REQUEST' })
+  follow(t, sides, { isReadOnly: true })
+  const copy = async () => (await describeCopies(sides.target.cluster))[0]
+  await until('a problem', async () => ((await copy())?.problems ?? 0) > 0)
+  t.match(await copy(), { isComplete: false })
+  fault.undo()
+  await until('a complete copy', async () => (await copy())?.isComplete === true)
+  t.match(await sides.target.client.snapshots.list(topic, { name: 'totals' }), whole([{ offset: 2 }]))
+})
+
 t.test('a standby follows names, replacements and retirements', async (t) => {
   const sides = await twoTopics(t, {
     configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' },
