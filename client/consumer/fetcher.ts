@@ -476,17 +476,26 @@ export class Fetcher {
   }
 
   /** Whether the consumer has other topics to read, and has not promised a complete result. */
-  #continuesWithout({ topic, startedAt }: PartitionReader): boolean {
+  #continuesWithout(reader: PartitionReader): boolean {
+    const { topic, startedAt } = reader
     const { stopAtEnd, restored, assignments, groupId, topics, topicPattern } = this.#settings
     if (stopAtEnd || restored !== undefined) return false
     // A fixed partition that has never existed is the application's mistake.
     if (assignments !== null && startedAt === null) return false
-    if (topicPattern !== null) return true
+    if (topicPattern !== null || this.#isSurplus(reader)) return true
     if (assignments === null && groupId !== null) return topics.length > 1
     return this.#readers.some((other) => other.topic !== topic && other.missingSince === null)
   }
 
-  #warnOfDeleted({ topic }: PartitionReader): void {
+  /** A topic that was created again may lack a partition, which the subscription loses with its next assignment. */
+  #isSurplus({ topic, partition }: PartitionReader): boolean {
+    const count = this.#cluster.metadata.lastKnownTopic(topic)?.partitions.length ?? Infinity
+    return this.#settings.assignments === null && partition >= count
+  }
+
+  #warnOfDeleted(reader: PartitionReader): void {
+    if (this.#isSurplus(reader)) return
+    const { topic } = reader
     this.#cluster.delays.warn(
       { topic },
       `consumer: topic ${topic} was deleted; it continues with its other topics, and reads this one if it is created again`,
@@ -559,7 +568,9 @@ export class Fetcher {
     } catch (cause) {
       const error = asKafkaError(cause)
       const isMissing = error.code.startsWith('UNKNOWN_TOPIC')
-      const missing = readers.filter(({ topic }) => isMissing && !this.#cluster.metadata.hasSeen(topic))
+      const missing = readers.filter(
+        (reader) => isMissing && (!this.#cluster.metadata.hasSeen(reader.topic) || this.#isSurplus(reader)),
+      )
       for (const reader of missing) reader.missingSince ??= this.#cluster.clock.monotonic()
       if (missing.length === 0 || !missing.every((reader) => this.#continuesWithout(reader)))
         this.#fail(error)

@@ -40,6 +40,26 @@ for (const [kind, options] of Object.entries(kinds)) {
       t.equal(seen.length, 3)
     })
   })
+
+  t.test(`a topic is created again with fewer partitions, ${kind}`, async (t) => {
+    await simulated(
+      { topics: [{ name: 'jobs', partitions: 3 }] },
+      async ({ client, connect, send, sleep, until }) => {
+        const seen: string[] = []
+        const running = connect('reader')
+          .consumer({ topics: ['jobs'], from: 'beginning', ...options })
+          .run(({ value }) => seen.push(String(value)))
+        await send(3, 3)
+        await until(() => seen.length === 3)
+        await client.admin().deleteTopics(['jobs'])
+        await client.admin().createTopics([{ name: 'jobs', partitions: 2 }])
+        await Promise.race([sleep('30s'), running])
+        await connect().producer().send({ topic: 'jobs', partition: 1, value: 'new' })
+        await Promise.race([until(() => seen.length === 4), running])
+        t.equal(seen.at(-1), 'new')
+      },
+    )
+  })
 }
 
 t.test(
