@@ -2,13 +2,15 @@
 import t from 'tap'
 import type { ConsumerOptions } from '../../../client/client.ts'
 import { FirstStart } from '../../../client/consumer/first-start.ts'
+import type { PartitionReader } from '../../../client/consumer/partition-reader.ts'
 import { method } from '../../sim/bugs/patch.ts'
 import { runLife, type Variant } from './group-life.ts'
 
 const seeds = Array.from({ length: Number(process.env.LOGRAFT_MODEL_SEEDS ?? 2) }, (_, i) => i + 1)
 
-function looping(own: Partial<ConsumerOptions>): Variant {
+function looping(own: Partial<ConsumerOptions>, usesPattern = false): Variant {
   return {
+    usesPattern,
     startsAtEnd: own.from === 'end',
     async read(client, options, model) {
       for await (const record of client.consumer({ ...options, ...own })) model.delivered(record)
@@ -19,6 +21,7 @@ function looping(own: Partial<ConsumerOptions>): Variant {
 const variants: Record<string, Variant> = {
   'no options': looping({}),
   "from: 'end'": looping({ from: 'end' }),
+  "a pattern and from: 'end'": looping({ from: 'end' }, true),
 }
 
 const occurred = new Set<string>()
@@ -36,7 +39,22 @@ for (const [name, variant] of Object.entries(variants)) {
 }
 
 t.test('every kind of event has occurred', async (t) => {
-  const kinds = ['aborted', 'closed', 'crashed', 'evicted', 'grown', 'grown while stopped', 'overtaken']
+  const kinds = [
+    'aborted',
+    'awaited',
+    'closed',
+    'crashed',
+    'evicted',
+    'grown',
+    'grown while stopped',
+    'matched',
+    'overtaken',
+    'promoted',
+    'promoted while behind',
+    'recreated',
+    'recreated while stopped',
+    'subscribed',
+  ]
   t.same([...occurred].sort(), kinds)
 })
 
@@ -54,6 +72,19 @@ const bugs = [
     own: { from: 'end' },
     plant: method(FirstStart.prototype, 'positionOf', () => () => 'beginning'),
     caughtBy: /^replayed/,
+  },
+  {
+    name: 'a topic that joins the subscription is read from its beginning',
+    own: { from: 'end' },
+    plant: method(
+      FirstStart.prototype,
+      'positionOf',
+      (original) =>
+        function (reader: PartitionReader) {
+          return reader.topic === 'jobs' ? original.call(this, reader) : 'beginning'
+        },
+    ),
+    caughtBy: /^replayed: jobs-/,
   },
 ] as const
 
