@@ -51,7 +51,7 @@ export function runManual(
   const deferred = new Set(sessions.filter(isDeferred).flatMap(({ blocks }) => blocks))
   const left = all.filter((block) => !sessions.some(({ blocks }) => blocks.includes(block)))
   t.test(
-    `${all.length - left.length} of ${all.length} blocks run, ${deferred.size} of them in a slower test; ${left.length} are only parsed or type-checked`,
+    `${all.length - left.length} of ${all.length} blocks run, ${deferred.size} of them in a slower test; ${left.length} do not run`,
     { skip: release.skip },
     async (t) => {
       for (const { place, code } of left)
