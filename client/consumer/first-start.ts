@@ -99,7 +99,7 @@ export class FirstStart {
     const cleared = new Set(offsets.filter(({ offset }) => offset === -1).map(partitionName))
     const started = new Set(forgottenTopics)
     for (const { topic, offset } of offsets) if (offset !== -1) started.add(topic)
-    // A broker of release 0.11 records that a topic was deleted, but not which.
+    // Below feature level 11, a cluster records that a topic was deleted, but not which.
     const mayAllBeStarted = hasForgottenCommits && forgottenTopics.length === 0
     const named = new Set(
       this.#names.filter((topic) => this.#settings.extension?.isMatched?.(topic) !== true),

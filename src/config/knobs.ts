@@ -32,7 +32,7 @@ export const defaultKnobs = {
   inlineValidationBytesMax: 262_144,
   /** A replicated machine writes an image after this many changes. */
   imageChangesMax: 10_000,
-  /** If finite, the newest feature level that a broker claims, so that it acts as an earlier or a later release. */
+  /** A broker claims no higher feature level than this, and so acts as the previous release. The minimum is `baseLevel`. */
   featureLevelMax: Number.POSITIVE_INFINITY,
 
   /** Pipelined requests in progress of one connection. */

@@ -20,8 +20,6 @@ const settings = {
   'auto.leader.rebalance.enable': false,
   'lograft.election.timeout.ms': 1000,
 }
-/** The knob `featureLevelMax` lets this code act as the next release. */
-const nextLevel = newestLevel + 1
 const compacted = { 'min.cleanable.dirty.ratio': '0.01', 'delete.retention.ms': '0' }
 const topics: Record<string, Record<string, string>> = {
   compacted: { 'cleanup.policy': 'compact', ...compacted },
@@ -183,7 +181,7 @@ interface ClusterEvent {
 const events: Record<string, ClusterEvent> = {
   'an upgrade': {
     async begin(scenario) {
-      scenario.level = nextLevel
+      scenario.level = newestLevel
       await scenario.brokers.stop(2)
       await scenario.start(2)
     },
@@ -192,7 +190,7 @@ const events: Record<string, ClusterEvent> = {
         await scenario.brokers.stop(id)
         await scenario.start(id)
       }
-      await scenario.client.admin().updateFeatures({ 'lograft.version': nextLevel })
+      await scenario.client.admin().updateFeatures({ 'lograft.version': newestLevel })
     },
   },
   'a reassignment': {
@@ -225,14 +223,14 @@ const all = Object.entries(events)
 for (const [at, [outerName, outer]] of all.entries()) {
   for (const [innerName, inner] of all.slice(at + 1)) {
     t.test(`every replica serves the committed state after ${innerName} during ${outerName}`, async (t) => {
-      const level = newestLevel
+      const level = outerName === 'an upgrade' ? newestLevel - 1 : newestLevel
       const brokers = new RealTimeCluster({ settings })
       t.teardown(() => brokers.stop())
       const start = (id: number, max: number) => brokers.start(id, { set: { featureLevelMax: `${max}` } })
       await Promise.all([1, 2, 3].map((id) => start(id, level)))
       // Broker 1 is upgraded before the client learns its address.
       await brokers.stop(1)
-      await start(1, nextLevel)
+      await start(1, newestLevel)
       const scenario = new Scenario(brokers, level)
       await scenario.createTopics()
       await scenario.work()

@@ -115,6 +115,9 @@ async function checkLoad(t: Test, cluster: ReleaseCluster, load: Load): Promise<
   }
 }
 
+const upgrade = ({ bootstrap }: ReleaseCluster, ...flags: string[]) =>
+  lograft(['cluster', 'upgrade', '--bootstrap', bootstrap, ...flags])
+
 const storeSettings = (t: Test) => ({
   'remote.log.storage.system.enable': 'true',
   'lograft.remote.url': pathToFileURL(newDirectory(t)).href,
@@ -124,7 +127,7 @@ const storeSettings = (t: Test) => ({
 const tieredConfigs = { 'remote.storage.enable': 'true', 'local.retention.ms': '1000' }
 
 t.test(
-  `${commit} is upgraded, rolled back and upgraded again under transactional load`,
+  `${commit} is upgraded, rolled back, upgraded and finalized under transactional load`,
   { skip },
   async (t) => {
     const cluster = await new ReleaseCluster(builds.previous, {
@@ -153,19 +156,36 @@ t.test(
         await cluster.restart(node, build)
         await load.progress()
         await saveSnapshot()
+        if (node.id !== 1) continue
+        // The outcome depends on the release of the controller.
+        const { code, stdout, stderr } = await upgrade(cluster)
+        t.equal(code, 1)
+        t.match(
+          stdout + stderr,
+          /upgrade it first|level \d, the newest that its controller supports.*upgrade the remaining brokers/s,
+          'mixed builds',
+        )
       }
     }
-    t.match(await lograft(['cluster', 'upgrade', '--bootstrap', cluster.bootstrap]), {
+    t.match(await upgrade(cluster, '--dry-run'), { code: 0, stdout: `stays at level ${level}` })
+    t.match(await upgrade(cluster), {
       code: 0,
-      stdout: `the cluster is at feature level ${level}, the newest`,
+      stdout: `finalized feature level ${newestLevel} (was ${level})`,
     })
-    await cluster.restart(nodes[2]!, builds.previous)
+    await load.progress()
+
+    const last = nodes[2]!
+    await t.rejects(cluster.restart(last, builds.previous), /written by a newer release/)
+    await cluster.restart(last, builds.current)
     await load.progress()
     await load.stop()
 
     await untilEvicted(cluster.bootstrap, 'ledger', 2 * load.committed.at(-1)!)
     await checkLoad(t, cluster, load)
-    t.strictSame(cluster.errors, [])
+    t.strictSame(
+      cluster.errors.filter((error) => !/written by a newer release/.test(error)),
+      [],
+    )
   },
 )
 
@@ -246,26 +266,18 @@ t.test('a throttled repair that is in progress at the upgrade completes after it
   t.ok(found.join() === values.join(), 'it has every record')
 })
 
-t.test(
-  'kafka-features describes the level, accepts the newest, and lowers none',
-  { skip: skip || kafkaJars.skip },
-  async (t) => {
-    const cluster = await new ReleaseCluster(builds.previous).launch(t)
-    for (const node of cluster.nodes) await cluster.restart(node, builds.current)
-    const features = (...args: string[]) =>
-      kafkaJars.run('org.apache.kafka.tools.FeatureCommand', [
-        '--bootstrap-server',
-        cluster.bootstrap,
-        ...args,
-      ])
-    const described = async () => `${(await features('describe')).stdout}`
-    const finalized = (level: number) =>
-      new RegExp(
-        `lograft\\.version\\s.*SupportedMaxVersion: ${newestLevel}\\s+FinalizedVersionLevel: ${level}\\s`,
-      )
-    t.match(await described(), finalized(level))
-    t.match(await features('upgrade', '--feature', `lograft.version=${newestLevel}`), { code: 0 })
-    t.match(await described(), finalized(newestLevel))
-    t.match(await features('downgrade', '--feature', 'lograft.version=9'), { code: 1 })
-  },
-)
+t.test('kafka-features describes and finalizes the level', { skip: skip || kafkaJars.skip }, async (t) => {
+  const cluster = await new ReleaseCluster(builds.previous).launch(t)
+  for (const node of cluster.nodes) await cluster.restart(node, builds.current)
+  const features = (...args: string[]) =>
+    kafkaJars.run('org.apache.kafka.tools.FeatureCommand', ['--bootstrap-server', cluster.bootstrap, ...args])
+  const described = async () => `${(await features('describe')).stdout}`
+  const finalized = (level: number) =>
+    new RegExp(
+      `lograft\\.version\\s.*SupportedMaxVersion: ${newestLevel}\\s+FinalizedVersionLevel: ${level}\\s`,
+    )
+  t.match(await described(), finalized(level))
+  t.match(await features('upgrade', '--feature', `lograft.version=${newestLevel}`), { code: 0 })
+  t.match(await described(), finalized(newestLevel))
+  t.match(await features('downgrade', '--feature', 'lograft.version=10'), { code: 1 })
+})

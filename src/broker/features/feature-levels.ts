@@ -26,8 +26,7 @@ export class FeatureLevels implements LocalLevels {
 
   constructor(options: FeatureLevelsOptions) {
     this.#options = options
-    const { featureLevelMax } = options.settings.knobs
-    this.maxLevel = Number.isFinite(featureLevelMax) ? featureLevelMax : newestLevel
+    this.maxLevel = Math.min(newestLevel, options.settings.knobs.featureLevelMax)
     assert(this.maxLevel >= baseLevel, `featureLevelMax is at least ${baseLevel}`)
   }
 

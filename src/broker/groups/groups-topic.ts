@@ -11,6 +11,7 @@ import type { Settings } from '../../config/settings.ts'
 import { listItems } from '../../config/values.ts'
 import type { EventLimiter } from '../../io/event-limiter.ts'
 import { withTimeout } from '../../io/waiting.ts'
+import { isEnabled } from '../../machines/cluster/features.ts'
 import type { Topic } from '../../machines/cluster/state.ts'
 import type { Growth } from '../../machines/footprint.ts'
 import type { GroupVolatile } from '../../machines/groups/apply.ts'
@@ -66,6 +67,7 @@ export class GroupsTopic extends MachineTopic<
     return groupsMachine(settings, {
       topics: image.topics,
       hasSpace: () => this.#options.space.allowance('registration') > 0,
+      keepsForgottenTopics: () => isEnabled(image, 'forgottenTopics'),
       pinnedGroups: () =>
         new Set(
           [...image.topics.all()].flatMap(({ configs }) =>

@@ -30,6 +30,9 @@ export const featureLevels = {
   promptRetention: 6,
   /** The file `segments`, with which a start after a crash skips a log's closed segments. */
   segmentLists: 8,
+
+  /** A group records the names of its deleted topics. */
+  forgottenTopics: 11,
 } as const
 
 export type Feature = keyof typeof featureLevels
@@ -37,7 +40,7 @@ export type Feature = keyof typeof featureLevels
 /** The lowest level at which a broker serves. Older data is raised to it at its first start (broker/features/raise.ts). */
 export const baseLevel = 10
 
-export const newestLevel = 10
+export const newestLevel = 11
 
 export function isEnabled(state: Readonly<ClusterState>, feature: Feature): boolean {
   return state.finalizedLevel >= featureLevels[feature]

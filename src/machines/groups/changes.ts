@@ -63,8 +63,10 @@ export type GroupChange =
       readonly names: readonly string[]
       /** The ids are in the order of `names`. A change of the first release has none. */
       readonly topicIds: readonly string[]
-      /** Sets `forgottenCommitMs` and `forgottenTopics` of the groups that lose an offset. */
+      /** Sets `forgottenCommitMs` of the groups that lose an offset. */
       readonly marksGroups: boolean
+      /** Also adds the names to `forgottenTopics` of those groups. */
+      readonly keepsNames: boolean
     }
 
 const v0 = { versions: [0, 0], flexible: 0 } as const
@@ -169,7 +171,12 @@ export const groupChanges = changeCodec<GroupChange>({
   topicsForgotten: {
     kind: 5,
     layout: layout(
-      { names: array(string), topicIds: array(uuid).tag(0), marksGroups: bool.tag(1) },
+      {
+        names: array(string),
+        topicIds: array(uuid).tag(0),
+        marksGroups: bool.tag(1),
+        keepsNames: bool.tag(2),
+      },
       { ...v0, name: 'topicsForgotten' },
     ),
     toWire: same,

@@ -180,12 +180,13 @@ function replyOnly(token: Token, reply: GroupReply): GroupDecision {
   return { changes: [], volatile: [], replies: [{ to: token, reply }] }
 }
 
-function forgetTopics({ state, token }: Context, topics: readonly TopicIdentity[]): GroupDecision {
+function forgetTopics({ state, token, cluster }: Context, topics: readonly TopicIdentity[]): GroupDecision {
   const known = topics.filter((topic) => hasOffsets(state, topic))
   const names = known.map(({ name }) => name)
   const topicIds = known.map(({ topicId }) => topicId)
+  const keepsNames = cluster.keepsForgottenTopics?.() === true
   const changes: GroupChange[] =
-    known.length > 0 ? [{ type: 'topicsForgotten', names, topicIds, marksGroups: true }] : []
+    known.length > 0 ? [{ type: 'topicsForgotten', names, topicIds, marksGroups: true, keepsNames }] : []
   return { ...replyOnly(token, null), changes }
 }
 

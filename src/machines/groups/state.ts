@@ -47,7 +47,7 @@ export interface GroupRecord {
   forgottenCommitMs: number
   /**
    * The names of the deleted topics in which the group had offsets, oldest first. Its consumers read a new topic of such
-   * a name from the beginning. No decision depends on the list, so a release that loses it stays consistent.
+   * a name from the beginning.
    */
   forgottenTopics: readonly string[]
 }

@@ -45,23 +45,23 @@ export function hasOffsets(
 
 export function removeTopics(
   state: GroupsState,
-  { names, topicIds, marksGroups }: Extract<GroupChange, { type: 'topicsForgotten' }>,
+  { names, topicIds, marksGroups, keepsNames }: Extract<GroupChange, { type: 'topicsForgotten' }>,
 ): void {
   for (const [groupId, record] of state.groups) {
     removingPending(state, groupId, () => {
       for (const [at, name] of names.entries()) {
-        if (marksGroups && !holdsMarks(groupId, name)) markGroup(record, name, topicIds[at])
+        if (marksGroups && !holdsMarks(groupId, name)) markGroup(record, name, topicIds[at], keepsNames)
         removeTopic(record, name, topicIds[at])
       }
     })
   }
 }
 
-function markGroup(record: GroupRecord, name: string, topicId: string | undefined): void {
+function markGroup(record: GroupRecord, name: string, topicId: string | undefined, keepsName: boolean): void {
   const lost = [...(record.offsets.get(name)?.values() ?? [])].filter((offset) => offset.topicId === topicId)
-  if (lost.length === 0) return
   for (const { committedMs } of lost)
     record.forgottenCommitMs = Math.max(record.forgottenCommitMs, committedMs)
+  if (!keepsName || lost.length === 0) return
   record.forgottenTopics = [...record.forgottenTopics.filter((other) => other !== name), name].slice(
     -forgottenTopicsMax,
   )

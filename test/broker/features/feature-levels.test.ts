@@ -1,20 +1,19 @@
 // @slow
-/** The knob `featureLevelMax` makes a broker act as the next release; test/upgrade runs the earlier ones. */
+/** The knob `featureLevelMax` makes a broker act as an earlier release; test/upgrade runs the real ones. */
 import t from 'tap'
 import type { Client } from '../../../client/client.ts'
-import { readCheckedFile } from '../../../src/log/files/whole-file.ts'
-import { newestLevel } from '../../../src/machines/cluster/features.ts'
+import { readIdentity } from '../../../src/broker/storage/identity.ts'
+import { baseLevel, newestLevel } from '../../../src/machines/cluster/features.ts'
 import { RealTimeCluster } from '../../support/real-time-cluster.ts'
 import { whole } from '../../support/whole.ts'
 
 const settings = { 'offsets.topic.num.partitions': 1, 'transaction.state.log.num.partitions': 1 }
-const nextLevel = newestLevel + 1
 const all = [1, 2, 3]
 
 const startAt = (t: Parameters<typeof RealTimeCluster.start>[0], featureLevelMax: number) =>
   RealTimeCluster.start(t, 3, { settings: { ...settings, featureLevelMax } })
 
-async function restart(brokers: RealTimeCluster, id: number, level = nextLevel): Promise<void> {
+async function restart(brokers: RealTimeCluster, id: number, level = newestLevel): Promise<void> {
   await brokers.stop(id)
   await brokers.start(id, { set: { featureLevelMax: String(level) } })
 }
@@ -26,13 +25,9 @@ async function upgradeAll(brokers: RealTimeCluster): Promise<void> {
 const levelOf = async (client: Client) =>
   (await client.admin().describeFeatures()).find(({ name }) => name === 'lograft.version')?.level
 const finalize = (client: Client, validateOnly = false) =>
-  client.admin().updateFeatures({ 'lograft.version': nextLevel }, { validateOnly })
-/** `readIdentity` would refuse the level of the next release. */
-const storedLevels = (brokers: RealTimeCluster) =>
-  all.map((id) => {
-    const disk = brokers.diskOf(id).mount()
-    return JSON.parse(`${readCheckedFile({ disk, files: disk }, '/data/identity.json')}`).featureLevel
-  })
+  client.admin().updateFeatures({ 'lograft.version': newestLevel }, { validateOnly })
+const storedLevels = (brokers: RealTimeCluster, ids = all) =>
+  ids.map((id) => readIdentity(brokers.diskOf(id).mount(), '/data')?.featureLevel)
 
 async function transact(client: Client): Promise<void> {
   await using producer = client.producer({ transactionalId: 'id' })
@@ -49,35 +44,39 @@ t.test('a new cluster starts at the newest level, and its data directories recor
   )
 })
 
-t.test('a cluster keeps its features and its level until the next is finalized', async (t) => {
-  const brokers = await startAt(t, newestLevel)
-  await restart(brokers, 1)
-  await transact(brokers.client())
-  await restart(brokers, 2)
-  await restart(brokers, 3)
-  const client = brokers.client()
-  await finalize(client, true)
-  t.equal(await levelOf(client), newestLevel)
-  t.strictSame(
-    storedLevels(brokers),
-    all.map(() => newestLevel),
-    'a dry run fences nothing',
-  )
-  t.match(brokers.eventsOf(3, 'feature.level.pending'), whole([{ message: /lograft cluster upgrade/ }]))
+t.test(
+  'a cluster of the previous level keeps its features and its level until the next is finalized',
+  async (t) => {
+    const brokers = await startAt(t, baseLevel)
+    await restart(brokers, 1)
+    await transact(brokers.client())
+    await restart(brokers, 2)
+    await restart(brokers, 3)
+    const client = brokers.client()
+    await finalize(client, true)
+    t.equal(await levelOf(client), baseLevel)
+    t.strictSame(
+      storedLevels(brokers),
+      all.map(() => baseLevel),
+      'a dry run fences nothing',
+    )
+    t.match(brokers.eventsOf(3, 'feature.level.pending'), whole([{ message: /lograft cluster upgrade/ }]))
 
-  await finalize(client)
-  t.equal(await levelOf(client), nextLevel)
-  t.strictSame(storedLevels(brokers), [nextLevel, nextLevel, nextLevel])
-  await finalize(client)
-  await t.rejects(restart(brokers, 3, newestLevel), /written by a newer release/, 'there is no way back')
-})
+    await finalize(client)
+    t.equal(await levelOf(client), newestLevel)
+    t.strictSame(storedLevels(brokers), [newestLevel, newestLevel, newestLevel])
+    await finalize(client)
+    await upgradeAll(brokers)
+    t.equal(await levelOf(brokers.client()), newestLevel, 'the level survives restarts')
+  },
+)
 
 t.test(
   'a broker that was rolled back, or is down, prevents finalization, and no directory is fenced',
   async (t) => {
-    const brokers = await startAt(t, newestLevel)
+    const brokers = await startAt(t, baseLevel)
     await upgradeAll(brokers)
-    await restart(brokers, 3, newestLevel)
+    await restart(brokers, 3, baseLevel)
     await brokers.until(() =>
       finalize(brokers.client(1), true).then(
         () => false,
@@ -93,13 +92,13 @@ t.test(
     })
     t.strictSame(
       storedLevels(brokers),
-      all.map(() => newestLevel),
+      all.map(() => baseLevel),
     )
   },
 )
 
-t.test('a cluster that uses the next level refuses a broker of this release', async (t) => {
-  const [level, max] = [nextLevel, newestLevel]
+t.test('a cluster that uses the newest level refuses a broker of the previous one', async (t) => {
+  const [level, max] = [newestLevel, baseLevel]
   const brokers = await startAt(t, level)
   await transact(brokers.client())
   const aborter = new AbortController()

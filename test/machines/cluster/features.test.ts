@@ -2,10 +2,8 @@ import t from 'tap'
 import { registerBroker } from '../../../src/machines/cluster/brokers.ts'
 import { cluster } from '../../../src/machines/cluster/cluster.ts'
 import type { ClusterCommand } from '../../../src/machines/cluster/commands.ts'
-import { baseLevel } from '../../../src/machines/cluster/features.ts'
+import { baseLevel, newestLevel } from '../../../src/machines/cluster/features.ts'
 import type { RegisteredBroker } from '../../../src/machines/cluster/state.ts'
-
-const nextLevel = baseLevel + 1
 
 function controller() {
   const state = cluster.empty()
@@ -43,14 +41,14 @@ t.test(
 t.test('a level is finalized only when every registered broker supports it', async (t) => {
   const { state, register, finalize } = controller()
   register(1, baseLevel)
-  register(2, nextLevel)
-  t.match(finalize(nextLevel), { refused: 'INVALID_UPDATE_VERSION', detail: /broker 1 does not support/ })
-  register(1, nextLevel)
-  t.match(finalize(nextLevel, true), { reply: null })
+  register(2, newestLevel)
+  t.match(finalize(newestLevel), { refused: 'INVALID_UPDATE_VERSION', detail: /broker 1 does not support/ })
+  register(1, newestLevel)
+  t.match(finalize(newestLevel, true), { reply: null })
   t.equal(state.finalizedLevel, baseLevel)
 
-  t.match(finalize(nextLevel), { reply: null })
-  t.equal(cluster.image.decode(cluster.image.encode(state)).finalizedLevel, nextLevel)
+  t.match(finalize(newestLevel), { reply: null })
+  t.equal(cluster.image.decode(cluster.image.encode(state)).finalizedLevel, newestLevel)
   t.match(register(3, baseLevel), { refused: 'UNSUPPORTED_VERSION', detail: /upgrade that broker/ })
 })
 
@@ -58,7 +56,7 @@ t.test(
   'older data keeps the layout of its image until it is raised, to the base level at least',
   async (t) => {
     const { state, register, finalize } = controller()
-    register(1, nextLevel)
+    register(1, newestLevel)
     state.finalizedLevel = 0
     t.equal(cluster.image.encode(state).readUInt16BE(0), 0)
     t.match(finalize(baseLevel - 1), { refused: 'INVALID_UPDATE_VERSION' })
@@ -68,7 +66,7 @@ t.test(
 
 t.test('a new cluster starts at the level of its first broker, and a level is never lowered', async (t) => {
   const { state, register, finalize } = controller()
-  register(1, nextLevel)
-  t.equal(state.finalizedLevel, nextLevel)
+  register(1, newestLevel)
+  t.equal(state.finalizedLevel, newestLevel)
   t.match(finalize(baseLevel), { refused: 'INVALID_UPDATE_VERSION' })
 })

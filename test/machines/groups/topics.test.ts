@@ -3,6 +3,7 @@ import t from 'tap'
 import { applyGroupChange } from '../../../src/machines/groups/apply.ts'
 import { groupChanges } from '../../../src/machines/groups/changes.ts'
 import { groupsImage } from '../../../src/machines/groups/image.ts'
+import { emptyCluster } from '../../../src/machines/groups/modern/context.ts'
 import { topicsWithOffsets } from '../../../src/machines/groups/topics.ts'
 import { Client, GroupsHarness, topicId } from './harness.ts'
 
@@ -49,7 +50,22 @@ t.test('a group remembers the names of its last deleted topics, also in an image
   for (const name of [...names, 'kept']) client.commit(name, 0, 5)
   const lost = [...names, 'never read']
   const topicIds = lost.map(() => topicId)
-  applyGroupChange(harness.state, { type: 'topicsForgotten', names: lost, topicIds, marksGroups: true })
+  applyGroupChange(harness.state, {
+    type: 'topicsForgotten',
+    names: lost,
+    topicIds,
+    marksGroups: true,
+    keepsNames: true,
+  })
   const { groups } = groupsImage.decode(groupsImage.encode(harness.state))
   t.strictSame(groups.get('g')?.forgottenTopics, names.slice(1))
+})
+
+t.test('the names of deleted topics are recorded only where the feature level allows it', async (t) => {
+  for (const isEnabled of [false, true]) {
+    const harness = new GroupsHarness({}, { ...emptyCluster, keepsForgottenTopics: () => isEnabled })
+    new Client(harness, 'simple').commit('t', 0, 5)
+    harness.ask({ type: 'forgetTopics', topics: [{ name: 't', topicId }] })
+    t.strictSame(harness.state.groups.get('g')?.forgottenTopics, isEnabled ? ['t'] : [])
+  }
 })

@@ -29,6 +29,8 @@ export interface ClusterReader {
   hasSpace?(): boolean
   /** The groups that any topic names in `lograft.snapshot.pin.groups`. It reads all topics. */
   pinnedGroups?(): ReadonlySet<string>
+  /** Whether the feature level allows `GroupRecord.forgottenTopics`. */
+  keepsForgottenTopics?(): boolean
 }
 
 export const emptyCluster: ClusterReader = {
