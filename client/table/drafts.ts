@@ -1,3 +1,4 @@
+import type { StrippedSlot } from '../base/stripped-property.ts'
 import type { StateText } from './table-model.ts'
 
 /** The states that a round has decided but not written yet, and the keys on which its decisions depend. */
@@ -5,6 +6,8 @@ export class Drafts {
   readonly partition: number
   /** By the id of the key. */
   readonly texts = new Map<string, StateText>()
+  /** What each of those texts lacks of the latest value that the round writes. */
+  readonly losses = new Map<string, StrippedSlot>()
   readonly readIds = new Set<string>()
   /** Whether a decision may depend on any key. */
   readsAll = false

@@ -9,6 +9,7 @@
 import { hashText } from '../../src/base/text-hash.ts'
 import { asKafkaError, KafkaError, OffsetConflict } from '../base/errors.ts'
 import { isPromise } from '../base/is-promise.ts'
+import type { StrippedSlot } from '../base/stripped-property.ts'
 import { TimeSlice } from '../base/time-slice.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { ConditionalAppend } from '../producer/conditional-append.ts'
@@ -167,13 +168,13 @@ export class PartitionWriter {
       const before = drafts.read(key.id, stored?.text)
       // Only `put` and `delete` may drop the fields of a later schema, and a key that the round has deleted has none.
       const guard = call.write.isConditional && before !== undefined ? stored?.guard : undefined
-      const replaced = call.write.isConditional && !drafts.texts.has(key.id) ? stored : undefined
+      const replaced = call.write.isConditional ? (drafts.losses.get(key.id) ?? stored) : undefined
       let decision: Decision
       try {
         if (reader.routingHazard !== null) throw reader.routingHazard
         const doubt = call.write.isConditional ? reader.doubtOf(key.id) : undefined
         if (doubt !== undefined) throw new KeyFailed(topic.name, doubt.why, doubt.advice)
-        const { records: decided, after } = await this.#preview(queued, before, drafts, guard)
+        const { records: decided, after, losses } = await this.#preview(queued, before, drafts, guard)
         if (replaced !== undefined && decided.some(({ value }) => value !== null))
           checkReplaceable(topic.name, replaced)
         const deletes = model.settings.fold === null && decided[0]?.value === null && !model.hasStringKeys
@@ -181,7 +182,10 @@ export class PartitionWriter {
         const growth = entryBytes(entryOf(key, after)) - entryBytes(entryOf(key, before))
         if (growth > Math.max(0, freeBytes)) throw tableFull(model)
         if (records.length > 0 && topic.writeRefusal !== null) throw topic.writeRefusal
-        if (records.length > 0) drafts.texts.set(key.id, after)
+        if (records.length > 0) {
+          drafts.texts.set(key.id, after)
+          if (losses !== undefined) drafts.losses.set(key.id, losses)
+        }
         freeBytes -= growth
         for (const record of records) roundBytes += record.key.length + (record.value?.length ?? 0)
         const isIncomplete = () =>
@@ -224,16 +228,18 @@ export class PartitionWriter {
       ? await Promise.all(encoded.map(async (value) => value))
       : (encoded as (Buffer | null)[])
     const records: DecidedRecord[] = []
+    const isUpdate = queued.call.write.isConditional && model.settings.fold === null
+    const losses: StrippedSlot | undefined = isUpdate ? {} : undefined
     let after = before
     for (const value of values) {
       const slot: GuardSlot | undefined = replaced && { replaced }
       // `evolve` may change an event that shares memory with the bytes.
-      const event = await model.decodeValue(value && Buffer.from(value), [], slot)
+      const event = await model.decodeValue(value && Buffer.from(value), [], slot, losses)
       const needed = model.minVersionOf(event)
       records.push({ key: bytes, value, headers: needed ? eventHeaders(needed) : slot?.headers })
       after = model.apply(id, after, event)
     }
-    return { records, after }
+    return { records, after, losses }
   }
 
   /** Resolves with true when the records are committed and applied, and with false if they must be decided again. */
@@ -397,7 +403,7 @@ function missedEncoding(topic: string): KafkaError {
  * Refuses to update a value that `decide` gets only in part. Nothing shows whether the new value derives from that part.
  * @throws KafkaError
  */
-function checkReplaceable(topic: string, { stripped, rounded }: Entry): void {
+function checkReplaceable(topic: string, { stripped, rounded }: Pick<Entry, 'stripped' | 'rounded'>): void {
   if (stripped !== undefined) throw erasesProperty(topic, stripped)
   if (rounded === undefined) return
   throw new KafkaError(

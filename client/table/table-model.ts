@@ -162,13 +162,14 @@ export class TableModel {
   decodeValue(
     value: Buffer | null,
     headers: readonly RecordHeader[] = [],
-    slot?: GuardSlot & StrippedSlot,
+    guard?: GuardSlot,
+    losses?: StrippedSlot,
   ): Awaitable<unknown> {
     const { type, fold } = this.settings
     if (fold === null && value === null) return tombstone
     const context = this.#contextOf('value', headers)
-    if (slot === undefined) return type.value.deserialize(value, context)
-    const guarding = { ...context, [guardSlot]: slot, [strippedSlot]: slot }
+    if (losses === undefined) return type.value.deserialize(value, context)
+    const guarding = { ...context, [guardSlot]: guard, [strippedSlot]: losses }
     return type.value.deserialize(value, guarding)
   }
 

@@ -458,7 +458,7 @@ export class TableReader {
           advice: `deploy version ${neededVersion} or a later one`,
         })
       const slot: (GuardSlot & StrippedSlot) | undefined = isFolding ? undefined : {}
-      return andThen(model.decodeValue(value, headers, slot), (event) => {
+      return andThen(model.decodeValue(value, headers, slot, slot), (event) => {
         const text =
           state.transitions === null
             ? model.apply(key.id, before?.text, event)

@@ -56,6 +56,18 @@ test(
   { http: true },
 )
 
+test('an update refuses to round a decimal that an update of the same batch has written', async (t, stage) => {
+  const wallets = await stage.client.typed({ [topic]: { value: json() } }).table(topic, { partitions: 1 })
+  const sum = (JSON as JSON & { rawJSON(text: string): unknown }).rawJSON('1234.123456789012345678')
+  await Promise.all([
+    wallets.update('first', () => 1),
+    wallets.update('long', () => ({ sum })),
+    t.rejects(wallets.update('long', move), { code: 'SERDE_FAILED', message: /round .* number sum\b/ }),
+    wallets.update('long', () => null),
+    t.resolves(wallets.update('long', move)),
+  ])
+})
+
 const key = { a: 1, b: 2 }
 const encodings = ['{"a":1,"b":2}', '{"b":2,"a":1}', '{ "a": 1, "b": 2.0 }'] as const
 
