@@ -10,7 +10,7 @@ import type { Position } from '../base/offsets.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
 import { partitionsOf, type TopicMetadata } from '../connection/metadata.ts'
-import { listOffsets } from '../partitions/list-offsets.ts'
+import { listStartOffsets } from '../partitions/list-offsets.ts'
 import { type ConsumerSettings, fromOf } from './consumer-settings.ts'
 import type { KnownStart, KnownStarts } from './extension.ts'
 import {
@@ -123,7 +123,7 @@ export class FirstStart {
       .map(({ topic, partition }) => ({ topic, partition, at: fromOf(settings, topic) }))
       .filter(({ at }) => at !== 'beginning')
     const topicIds = new Map(topics.map(({ name, topicId }) => [name, topicId]))
-    const found = await listOffsets(this.#cluster, wanted, { isolation: settings.isolation })
+    const found = await listStartOffsets(this.#cluster, wanted, settings.isolation)
     return found.map((one) => ({ ...one, topicId: topicIds.get(one.topic) }))
   }
 

@@ -4,7 +4,7 @@ import { NoOffset } from '../base/errors.ts'
 import type { Isolation, Position } from '../base/offsets.ts'
 import { partitionName, type TopicPartition } from '../base/partition.ts'
 import type { Cluster } from '../connection/cluster.ts'
-import { listOffsets } from '../partitions/list-offsets.ts'
+import { listStartOffsets } from '../partitions/list-offsets.ts'
 import type { ConsumerSettings } from './consumer-settings.ts'
 import { committedOffsets } from './group-offsets.ts'
 import { isOfDeletedTopic, type PartitionReader } from './partition-reader.ts'
@@ -134,7 +134,7 @@ async function offsetsOf(
     partition: reader.partition,
     at: at(reader),
   }))
-  return match(readers, await listOffsets(cluster, wanted, { isolation }))
+  return match(readers, await listStartOffsets(cluster, wanted, isolation))
 }
 
 function match<T extends TopicPartition & { readonly offset: number; readonly leaderEpoch: number }>(

@@ -59,3 +59,21 @@ export async function listOffsets(
   await lookUp(late)
   return found
 }
+
+/**
+ * Like `listOffsets`, for the starts of a consumer. A timestamp is also looked up behind open transactions. With
+ * 'read_committed' it would stand for the first of them, and the consumer would deliver older records.
+ * @throws KafkaError
+ */
+export async function listStartOffsets(
+  cluster: Cluster,
+  positions: readonly (TopicPartition & { readonly at: Position })[],
+  isolation: Isolation,
+): Promise<PartitionOffset[]> {
+  const { timed = [], others = [] } = Object.groupBy(positions, ({ at }) =>
+    typeof at === 'object' ? 'timed' : 'others',
+  )
+  const found = await listOffsets(cluster, others, { isolation })
+  if (timed.length === 0) return found
+  return [...found, ...(await listOffsets(cluster, timed, { isolation: 'read_uncommitted' }))]
+}

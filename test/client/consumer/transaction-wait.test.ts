@@ -113,6 +113,20 @@ test('read_uncommitted, and a start at the end, do not wait', async (t, { read, 
   t.same(logged, [])
 })
 
+for (const group of [{}, { groupId: 'g' }]) {
+  test(`a start at a time behind the transaction reads nothing older: ${JSON.stringify(group)}`, async (t, stage) => {
+    const { read, put, open, sleep } = stage
+    await sleep('1s')
+    const options = { ...group, from: { timestamp: Date.now() } }
+    t.same(await read(options), [])
+    await put('new')
+    const reading = read(options)
+    await sleep('10s')
+    await open.commit()
+    t.same(await reading, ['new'])
+  })
+}
+
 test(
   'the wait outlasts a failover',
   async (t, { read, open, client, cluster, sleep }) => {
