@@ -62,6 +62,6 @@ function inheritanceOf(prototype: object): Inheritance {
 /** Only the source of a class shows its private fields. Private methods and static fields are no state of an instance. */
 function usesPrivateFields(source: string): boolean {
   const namesOf = (pattern: RegExp) => new Set(Array.from(source.matchAll(pattern), ([, name]) => name))
-  const others = namesOf(/(?:static\s+(?=#)|(?<!\.)(?=#[\w$]+\s*\())(#[\w$]+)/g)
-  return !namesOf(/\bthis\.(#[\w$]+)/g).isSubsetOf(others)
+  const others = namesOf(/(?:static\s+(?=#)|(?<!\.)(?=#[\p{IDC}$]+\s*\())(#[\p{IDC}$]+)/gu)
+  return !namesOf(/[\p{IDC}$)\]?]\.(#[\p{IDS}$_][\p{IDC}$]*)/gu).isSubsetOf(others)
 }

@@ -211,6 +211,14 @@ t.test('what JSON would lose is refused, wherever it is', async (t) => {
       return this.#cents > cents
     }
   }
+  class Ticket {
+    readonly id = 1
+    readonly #état = 'open'
+
+    static stateOf(ticket: Ticket): string {
+      return ticket.#état
+    }
+  }
   const contents = new WeakMap<object, number>()
   class Wrapper {
     get content(): number | undefined {
@@ -243,6 +251,7 @@ t.test('what JSON would lose is refused, wherever it is', async (t) => {
     [Object.assign([], { a: 1 }), /an array with named properties/],
     [new Money(), /private or inherited state/],
     [new (class extends Money {})(), /private or inherited state/],
+    [new Ticket(), /private or inherited state/],
     [new Wrapper(), /private or inherited state/],
     [Object.create({ a: 1 }), /private or inherited state/],
   ]
@@ -262,9 +271,9 @@ t.test(
     const dated = { at: new Date(0), absent: undefined, zero: -0, bare: Object.create(null) }
     class Line {
       static #made = 0
-      readonly count = this.#checked(++Line.#made)
+      readonly count = this.#geprüft(++Line.#made)
 
-      #checked(count: number): number {
+      #geprüft(count: number): number {
         return Math.max(count, 0)
       }
 
