@@ -1,5 +1,7 @@
 /** Chooses the partition of records that do not name one. */
 
+import { describeValue } from '../base/describe-value.ts'
+import { InvalidArgument } from '../base/errors.ts'
 import { murmur2 } from '../base/murmur2.ts'
 import type { PartitionMetadata } from '../connection/metadata.ts'
 
@@ -13,8 +15,14 @@ export type Partitioner = (record: {
 /**
  * Returns the same partition as Java's client and librdkafka's murmur2_random. `partitionCount` must be above
  * 0.
+ * @throws InvalidArgument if `key` is not bytes
  */
 export function partitionOfKey(key: Buffer, partitionCount: number): number {
+  // The hash accepts any value, and would silently give a string or a whole record a wrong partition.
+  if (!ArrayBuffer.isView(key))
+    throw new InvalidArgument(
+      `partitionOfKey needs the bytes of a key, such as Buffer.from(text), not ${describeValue(key)}`,
+    )
   return (murmur2(key) & 0x7fffffff) % partitionCount
 }
 

@@ -73,7 +73,7 @@ export interface ProducerOptions {
    */
   readonly createTopics?: boolean
   /**
-   * Returns the partition of a record, or null for the default, which is that of Java's client and kafkajs 2: murmur2
+   * Gets `{ topic, key, partitions }`, with the key's bytes. Returns the record's partition, or null for the default, which is that of Java's client and kafkajs 2: murmur2
    * of the key, or sticky without a key.
    */
   readonly partitioner?: Partitioner

@@ -36,7 +36,7 @@ const guide = 'see "Added partitions" in docs/state.md'
 
 /** The rule that tables, groups and their producers need after partitions were added to `count`. */
 export function describeKeptRule(count: number): string {
-  return `the rule for ${count} partitions, by default (key) => partitionOfKey(key, ${count})`
+  return `the rule for ${count} partitions, by default (key) => partitionOfKey(key, ${count}), which a producer takes as partitioner: ({ key }) => key && partitionOfKey(key, ${count})`
 }
 
 /** @throws InvalidArgument */

@@ -28,8 +28,8 @@ export function growthWarning({ topic, from, to, policy, newPolicy }: PartitionG
     `${finding}. Added partitions change the partition of keys, and stop every table and every group with states on ` +
     'it. A key that then gets records in a second partition has no order, and keeps an outdated value in the first. ' +
     'To spread the keys, copy the records to a new topic instead. Otherwise first make every producer, table and ' +
-    `group keep each key in its present partition, by default with partitionOfKey(key, ${from}) as partitioner and ` +
-    'partitionOf, and restart the tables afterwards'
+    `group keep each key in its present partition, by default with the partitioner ({ key }) => key && partitionOfKey(key, ${from}) ` +
+    `and the partitionOf (key) => partitionOfKey(key, ${from}), and restart the tables afterwards`
   )
 }
 

@@ -1,7 +1,7 @@
 /** The default partitioner. */
 import t from 'tap'
 import type { PartitionMetadata } from '../../../client/connection/metadata.ts'
-import { StickyPartition } from '../../../client/producer/partitioner.ts'
+import { partitionOfKey, StickyPartition } from '../../../client/producer/partitioner.ts'
 
 t.test('records without keys stay on a partition until a batch is full', async (t) => {
   const partitions = [0, 1, 2, 3].map((index): PartitionMetadata => {
@@ -18,4 +18,14 @@ t.test('records without keys stay on a partition until a batch is full', async (
     t.not(taken[i], taken[i - 1], 'the next batch goes to another partition')
   const filled = Array.from({ length: 100 }, () => sticky.next(partitions, 25, true, 0))
   t.equal(new Set(filled).size, 1, 'no partition is left while its batch has room')
+})
+
+t.test('partitionOfKey refuses what it would place differently from a producer', async (t) => {
+  const key = Buffer.from('bob')
+  t.equal(partitionOfKey(key, 3), 0)
+  for (const notBytes of ['bob', { topic: 't', key }, null])
+    t.throws(() => partitionOfKey(notBytes as never, 3), {
+      code: 'INVALID_ARGUMENT',
+      message: /bytes of a key/,
+    })
 })
