@@ -90,7 +90,8 @@ export class SigningKeys {
 
 function keysOf(text: string): JWTVerifyGetKey {
   try {
-    const { keys } = JSON.parse(text) as JSONWebKeySet
+    // Some serializers write null for an absent member, and jose would not use such a key.
+    const { keys } = JSON.parse(text, (_, value: unknown) => value ?? undefined) as JSONWebKeySet
     // Some providers list the operations of the whole key pair, and WebCrypto refuses a public key that may sign.
     for (const key of keys) if (key.key_ops?.includes('verify')) key.key_ops = ['verify']
     if (keys.length > 0) return createLocalJWKSet({ keys })

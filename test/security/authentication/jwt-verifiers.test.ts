@@ -82,6 +82,7 @@ t.test('the algorithm and the operations of a key decide whether it verifies', a
     ['EdDSA', null, generateKeyPairSync('ed25519'), {}, 'User:eve'],
     ['ES256', 'sha256', ec('P-256'), { key_ops: ['sign', 'verify'] }, 'User:eve'],
     ['ES256', 'sha256', ec('P-256'), { key_ops: ['deriveKey'] }, noKey],
+    ['ES256', 'sha256', ec('P-256'), { alg: null, use: null, key_ops: null }, 'User:eve'],
     [
       'ES256K',
       'sha256',
