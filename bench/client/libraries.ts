@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { Consumer, Producer } from '@platformatic/kafka'
 import kafkajs from 'kafkajs'
-import { Client } from '../../client/client.ts'
+import { Client } from '../bundled-client.ts'
 import type { Library, Work } from './work.ts'
 
 /** Each entry is a column of the results. A library with the interface of kafkajs can reuse `withKafkajs`. */

@@ -2,6 +2,7 @@
 import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
+import { built } from '../../test/support/build.ts'
 import { type Benchmark, oneByOne, type Sample, type Scenario } from '../benchmark.ts'
 import { createTopic, startLograft } from '../clusters.ts'
 import { inTurns } from '../turns.ts'
@@ -13,7 +14,7 @@ const topic = 'kafkajs'
 const pathOf = (relative: string) => fileURLToPath(new URL(relative, import.meta.url))
 
 const contestants = [
-  { name: 'lograft-kafkajs', library: pathOf('../../kafkajs') },
+  { name: 'lograft-kafkajs', library: built('kafkajs') },
   { name: 'kafkajs', library: 'kafkajs' },
 ] as const
 

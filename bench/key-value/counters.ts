@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
-import { Client } from '../../client/client.ts'
 import { notInstalled, toolsDirectory } from '../../test/install/cache.ts'
+import { Client } from '../bundled-client.ts'
 
 export interface Counters {
   /** Resolves with the new value. */

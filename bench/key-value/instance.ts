@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Client } from '../../client/client.ts'
+import { Client } from '../bundled-client.ts'
 import { type Counters, lograftCounters, natsCounters, openTable } from './counters.ts'
 
 export interface Report {

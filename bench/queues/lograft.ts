@@ -1,8 +1,8 @@
 /** A queue in lograft: a topic and a share group, with default settings. */
 
-import { Client } from '../../client/client.ts'
 import { sumOf } from '../../src/base/sum.ts'
 import type { Options } from '../benchmark.ts'
+import { Client } from '../bundled-client.ts'
 import { type Cluster, quietLogger, startLograft } from '../clusters.ts'
 import type { Job, JobQueue, QueueProduct } from './job-queue.ts'
 
