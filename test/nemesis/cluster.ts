@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { settingsOf } from '../../client/base/settings.ts'
 import { Cluster as KnownCluster } from '../../client/connection/cluster.ts'
 import type { BrokerOptions, Settings } from '../support/broker-process.ts'
+import { bundledExecutable } from '../support/build.ts'
 import { ProcessCluster } from '../support/process-cluster.ts'
 import { isInNamespaces } from './namespaces.ts'
 import { Network } from './network.ts'
@@ -30,6 +31,7 @@ export class NemesisCluster extends ProcessCluster {
   constructor({ count, settings = {}, smallDisks }: ClusterOptions) {
     super({
       count,
+      executable: process.env.LOGRAFT_EXECUTABLE ?? bundledExecutable(),
       settings: { 'lograft.peer.allow.anonymous': true, ...settings },
       nodeFlags: ['--import', steppedClock],
     })

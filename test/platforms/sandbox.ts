@@ -2,6 +2,7 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import type { Test } from 'tap'
+import { built } from '../support/build.ts'
 import { newDirectory } from '../support/directory.ts'
 import { outcomeOf } from '../tools/cli/executable.ts'
 
@@ -32,6 +33,7 @@ export async function runMainJob(
   script: string,
   variables: NodeJS.ProcessEnv = {},
 ): Promise<string> {
+  built('bundle')
   const CHECKOUT = fileURLToPath(new URL('../..', import.meta.url))
   const shell = spawn('unshare', [...namespaces, 'sh', '-ec', `${prelude}\n${script}`], {
     cwd: newDirectory(t),
