@@ -11,7 +11,7 @@ import type { GroupOffsets, PeerOffsets } from './peer-offsets.ts'
 
 interface OvertakenGroupsOptions {
   readonly clock: Clock
-  readonly offsets: Pick<PeerOffsets, 'groupsIn'>
+  readonly offsets: Pick<PeerOffsets, 'groupsOfSnapshottedTopics'>
   readonly onEvent: (event: BrokerEvent) => void
 }
 
@@ -25,12 +25,11 @@ interface Deletion {
   readonly names: readonly string[]
 }
 
-interface Check {
+interface Recheck {
   readonly deletion: Deletion
   readonly dueMs: number
-  readonly isRecheck: boolean
-  /** The subject of the first check's warning, which the second does not repeat. */
-  reported: string
+  /** The groups that the first check has named. */
+  named: readonly string[]
 }
 
 /** The deletions of this period share one call to each broker. */
@@ -41,53 +40,64 @@ const namedMax = 20
 
 export class OvertakenGroups {
   readonly #options: OvertakenGroupsOptions
+  readonly #scope: TaskScope
   readonly #events: EventLimiter<BrokerEvent>
   /** The end of each partition's last deletion. A new leader has none, so it also checks its predecessor's. */
   readonly #observed = new WeakMap<Partition, number>()
   /** A later deletion replaces the check of an earlier one, because the groups behind that are behind the later one too. */
-  readonly #checks = new Map<Partition, Check>()
+  readonly #rechecks = new Map<Partition, Recheck>()
   readonly #alarm: Alarm
+  #groups: Promise<readonly GroupOffsets[]> | null = null
 
   constructor(options: OvertakenGroupsOptions, scope: TaskScope) {
     this.#options = options
+    this.#scope = scope
     this.#events = limitEvents(options)
-    this.#alarm = new Alarm(options.clock, scope, () => scope.spawn(() => this.#runDueChecks()))
+    this.#alarm = new Alarm(options.clock, scope, () => scope.spawn(() => this.#runDueRechecks()))
   }
 
-  /** @param partition the one that holds the snapshots */
-  observe(partition: Partition, deletion: Deletion): void {
+  /** Call this before a deletion, because a running group commits an offset beyond the deleted records at once. */
+  askGroups(): Promise<readonly GroupOffsets[]> {
+    if (this.#groups !== null) return this.#groups
+    this.#groups = this.#options.offsets.groupsOfSnapshottedTopics()
+    this.#scope.setTimer(batchMs, () => {
+      this.#groups = null
+    })
+    return this.#groups
+  }
+
+  /**
+   * @param partition the one that holds the snapshots
+   * @param before the groups before the deletion; null if an earlier trim has made it
+   */
+  observe(partition: Partition, deletion: Deletion, before: Promise<readonly GroupOffsets[]> | null): void {
     if (deletion.to <= (this.#observed.get(partition) ?? 0)) return
     this.#observed.set(partition, deletion.to)
-    const nowMs = this.#options.clock.monotonic()
-    this.#checks.set(partition, { deletion, dueMs: nowMs, isRecheck: false, reported: '' })
-    this.#alarm.setBy(nowMs + batchMs)
+    const recheck: Recheck = { deletion, dueMs: this.#options.clock.monotonic() + recheckMs, named: [] }
+    this.#rechecks.set(partition, recheck)
+    this.#alarm.setBy(recheck.dueMs)
+    this.#scope.spawn(async () => {
+      // A group that saves snapshots under its own name commits their offset a little later.
+      const groups = overtakenBy(deletion, (await before) ?? []).filter((id) => !deletion.names.includes(id))
+      this.#report(deletion, groups, [])
+      recheck.named = groups.slice(0, namedMax)
+    })
   }
 
-  async #runDueChecks(): Promise<void> {
+  async #runDueRechecks(): Promise<void> {
     const nowMs = this.#options.clock.monotonic()
-    const due: [Check, Check][] = []
-    for (const [partition, check] of this.#checks) {
-      if (check.dueMs > nowMs) continue
-      const recheck = { ...check, dueMs: nowMs + recheckMs, isRecheck: true }
-      if (check.isRecheck) this.#checks.delete(partition)
-      else this.#checks.set(partition, recheck)
-      due.push([check, recheck])
-    }
-    for (const { dueMs } of this.#checks.values()) this.#alarm.setBy(Math.max(dueMs, nowMs + batchMs))
+    const due = [...this.#rechecks].filter(([, { dueMs }]) => dueMs <= nowMs)
+    for (const [partition] of due) this.#rechecks.delete(partition)
+    for (const { dueMs } of this.#rechecks.values()) this.#alarm.setBy(Math.max(dueMs, nowMs + batchMs))
     if (due.length === 0) return
-    const topicIds = new Set(due.map(([{ deletion }]) => deletion.topic.id))
-    const groups = await this.#options.offsets.groupsIn([...topicIds])
-    for (const [check, recheck] of due) recheck.reported = this.#report(check, groups)
+    const groups = await this.askGroups()
+    for (const [, { deletion, named }] of due) this.#report(deletion, overtakenBy(deletion, groups), named)
   }
 
-  /** Returns the subject of the warning. */
-  #report({ deletion, isRecheck, reported }: Check, all: readonly GroupOffsets[]): string {
-    // A group that saves snapshots under its own name commits their offset a little later.
-    const groups = overtakenBy(deletion, all).filter((id) => isRecheck || !deletion.names.includes(id))
-    const subject = JSON.stringify([deletion.topic.id, groups.slice(0, namedMax).sort()])
-    if (groups.length > 0 && subject !== reported)
-      this.#events.reportLimited(subject, overtakenEvent(deletion, groups))
-    return subject
+  #report(deletion: Deletion, groups: readonly string[], namedBefore: readonly string[]): void {
+    const named = groups.slice(0, namedMax).sort()
+    if (named.every((id) => namedBefore.includes(id))) return
+    this.#events.reportLimited(JSON.stringify([deletion.topic.id, named]), overtakenEvent(deletion, groups))
   }
 }
 

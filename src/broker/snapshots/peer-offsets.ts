@@ -6,6 +6,7 @@ import { Refused } from '../../base/errors.ts'
 import type { ClusterState } from '../../machines/cluster/state.ts'
 import { peerCalls } from '../../protocol/peer/call-kinds.ts'
 import { reportCalls } from '../../protocol/peer/report-calls.ts'
+import { snapshotsTopicOf } from '../../protocol/snapshot-format.ts'
 import type { PartitionId, PeerCalls } from '../cluster/peer-calls.ts'
 import type { Coordinators } from '../groups/coordinators.ts'
 import type { HostedPartitions } from '../partitions/hosted-partitions.ts'
@@ -123,9 +124,12 @@ export class PeerOffsets {
     return (await calls.callLeader(coordinator, peerCalls.committedOffset, { groupId, topic, index })).offset
   }
 
-  /** The groups of these topics, without those whose coordinator is loading or does not respond. */
-  async groupsIn(topicIds: readonly string[]): Promise<GroupOffsets[]> {
+  /** Leaves out the groups whose coordinator is loading or does not respond. */
+  async groupsOfSnapshottedTopics(): Promise<GroupOffsets[]> {
     const { image, calls } = this.#options
+    const topicIds = [...image.topics.all()]
+      .filter(({ name }) => image.topics.byName(snapshotsTopicOf(name)) !== undefined)
+      .map(({ id }) => id)
     const groupsAt = async (broker: number): Promise<readonly GroupOffsets[]> => {
       try {
         return (await calls.call(broker, reportCalls.groups, { topicIds, groupId: null })).groups

@@ -33,7 +33,10 @@ import { keptOfSeries, logStartOfSeries, thinnedSnapshots } from './snapshot-log
 export interface SnapshotRetentionOptions extends AbandonedUploadsOptions, OwnerLookup {
   readonly calls: InheritanceOptions['calls']
   readonly partitions: Pick<HostedPartitions, 'onConfigured'>
-  readonly offsets: Pick<PeerOffsets, 'advanceLogStart' | 'fenceTrims' | 'committed' | 'groupsIn'>
+  readonly offsets: Pick<
+    PeerOffsets,
+    'advanceLogStart' | 'fenceTrims' | 'committed' | 'groupsOfSnapshottedTopics'
+  >
 }
 
 /** The result of a trim. It holds until the snapshots, the leader or the settings change. */
@@ -192,10 +195,12 @@ export class SnapshotRetention extends BackgroundLoop {
       const isFirst = start > 0 && fenced.logStart === 0
       const hasInherited = isFirst && wasAdded(topic, index) && (await inheritHolds(this.#options, log))
       log.checkLeads()
+      const before = start > fenced.logStart ? this.#overtaken.askGroups() : null
       logStart = await this.#options.offsets.advanceLogStart(id, hasInherited ? 0 : start, fenced.fence)
       // A limit of age or size may have moved the log start beyond `start`.
       const deleted = { from: fenced.logStart, to: Math.min(logStart, start) }
-      this.#overtaken.observe(partition, { topic, index, ...deleted, names: series.map(({ name }) => name) })
+      const names = series.map(({ name }) => name)
+      this.#overtaken.observe(partition, { topic, index, ...deleted, names }, before)
     }
     this.#trims.set(partition, { epoch, settings, series, logStart })
   }

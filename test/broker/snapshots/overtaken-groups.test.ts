@@ -62,6 +62,22 @@ test(
   },
 )
 
+test(
+  'a running group that continues behind the deletion at once is named',
+  {},
+  async (t, cluster, client) => {
+    await commit(client, 'slow', 3)
+    await commit(client, 'stopped', 2)
+    await save(client, 10)
+    await commit(client, 'slow', 10)
+    await cluster.pass(31_000)
+    t.strictSame(
+      warnings(cluster).map(({ groups }) => groups),
+      [['slow', 'stopped']],
+    )
+  },
+)
+
 test("a group that commits its own snapshot's offset late is not named", {}, async (t, cluster, client) => {
   await commit(client, 'totals', 0)
   await save(client, 10)
