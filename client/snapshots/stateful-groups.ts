@@ -60,6 +60,7 @@ function resetRefused(groupId: string, topic: string, label: string): KafkaError
     `group ${groupId} continues from its snapshots of ${topic}, and not from its offsets, so a reset would have no effect. ` +
       'To skip a bad record, deploy a handler that leaves it out. ' +
       `To rebuild the state, stop the group, and run \`lograft snapshot discard ${topic} --name ${label} --partition N\` ` +
-      'for each wrong snapshot. See "Repair a state" in docs/state.md',
+      'for each wrong snapshot. If the group no longer keeps a state, retire its snapshots and delete it. ' +
+      'See "Repair a state" in docs/state.md',
   )
 }
