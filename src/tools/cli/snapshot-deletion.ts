@@ -30,11 +30,8 @@ export async function forecastDeletion(client: Client, saved: Snapshot): Promise
 }
 
 /** @param all the series of the snapshot's partition */
-function describeDeletion(
-  { offset }: Snapshot,
-  all: readonly SnapshotSeries[],
-  configs: TopicConfigs,
-): string {
+function describeDeletion(saved: Snapshot, all: readonly SnapshotSeries[], configs: TopicConfigs): string {
+  const { offset } = saved
   const records = `the records below offset ${offset}`
   const limits = isLimitedSnapshotPolicy(configs['cleanup.policy'])
     ? "; the topic's limits of age and size apply regardless"
@@ -50,7 +47,16 @@ function describeDeletion(
   if (Number.isNaN(due.getTime()))
     return `${records} stay, because lograft.snapshot.undo.ms never ends${limits}`
   const when = `in ${formatDuration(undoMs)}, at ${due.toISOString().slice(0, -5)}Z (lograft.snapshot.undo.ms)`
-  return `${records} will be deleted ${when}${conditions && `, or later, once ${conditions}`}${limits}`
+  const earlier = coveredEarlier(saved, all)
+  const sooner =
+    earlier > 0 ? `; those below offset ${earlier} may go sooner, because earlier snapshots cover them` : ''
+  return `${records} will be deleted ${when}${conditions && `, or later, once ${conditions}`}${sooner}${limits}`
+}
+
+/** The offset up to which every name had covered the records before `saved`. */
+function coveredEarlier(saved: Snapshot, all: readonly SnapshotSeries[]): number {
+  const isEarlier = (one: Snapshot) => one.offset !== saved.offset || one.savedAtMs < saved.savedAtMs
+  return Math.min(saved.offset, ...all.map(({ snapshots }) => snapshots.findLast(isEarlier)?.offset ?? 0))
 }
 
 /** What else has to happen before the records below `offset` are deleted. */

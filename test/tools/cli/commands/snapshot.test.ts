@@ -139,14 +139,15 @@ t.test('save says when the covered records will go', async (t) => {
   const [, due = ''] =
     /^the records below offset 1 will be deleted in 1 d, at (\S+) \S+\n$/.exec(await save(1)) ?? []
   t.ok(Math.abs(Date.parse(due) - Date.now() - 86_400_000) < 600_000, due)
+  t.match(await save(2), /below offset 2 will be deleted in 1 d.*; those below offset 1 may go sooner/)
   await alter({ 'lograft.snapshot.undo.ms': 0 })
-  t.equal(await save(2), 'the records below offset 2 are deleted now\n')
+  t.equal(await save(3), 'the records below offset 3 are deleted now\n')
   await alter({ 'lograft.snapshot.keep': 2, 'lograft.snapshot.pin.groups': 'audit' })
   t.match(
-    await save(3, '--name', 'totals'),
+    await save(4, '--name', 'totals'),
     /once .*default\/1 cover them too, .* 1 newer snapshot, .*\(audit\)/,
   )
-  t.match(await save(4, '--name', 'totals', '--keep-history'), /stay, because totals\/1 keeps the history/)
+  t.match(await save(5, '--name', 'totals', '--keep-history'), /stay, because totals\/1 keeps the history/)
 })
 
 t.test('an empty state needs a flag, and can be discarded within the undo period', async (t) => {
