@@ -128,14 +128,14 @@ t.test(
 
 t.test('save says when the covered records will go', async (t) => {
   await using client = new Client({ bootstrap })
-  await run('topic', 'create', 'usage', '--partitions', '1', '--config', 'cleanup.policy=snapshot')
-  await client.producer().sendAll(Array.from({ length: 5 }, () => ({ topic: 'usage', value: '1' })))
+  await run('topic', 'create', 'meters', '--partitions', '1', '--config', 'cleanup.policy=snapshot')
+  await client.producer().sendAll(Array.from({ length: 5 }, () => ({ topic: 'meters', value: '1' })))
   const save = async (offset: number, ...flags: string[]) => {
-    const words = ['snapshot', 'save', 'usage', '-p', '0', '--offset', `${offset}`, '--file', '-', ...flags]
+    const words = ['snapshot', 'save', 'meters', '-p', '0', '--offset', `${offset}`, '--file', '-', ...flags]
     return (await runWithInput('state', ...words)).stderr
   }
   const alter = (configs: Record<string, string | number>) =>
-    client.admin().alterConfigs({ type: 'topic', name: 'usage' }, configs)
+    client.admin().alterConfigs({ type: 'topic', name: 'meters' }, configs)
   const [, due = ''] =
     /^the records below offset 1 will be deleted in 1 d, at (\S+) \S+\n$/.exec(await save(1)) ?? []
   t.ok(Math.abs(Date.parse(due) - Date.now() - 86_400_000) < 600_000, due)
