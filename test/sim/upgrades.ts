@@ -1,7 +1,6 @@
 /**
  * A cluster that is founded below the newest feature level, upgraded broker by broker, and finalized midway. The
- * previous release is played by this code with the knob `featureLevelMax`. While the base level is the newest, the
- * upgrade is a rolling restart, and test/sim/raise covers finalization under faults.
+ * previous release is played by this code with the knob `featureLevelMax`.
  */
 import { baseLevel, newestLevel } from '../../src/machines/cluster/features.ts'
 import { ApiVersions } from '../../src/protocol/apis/api-versions.ts'

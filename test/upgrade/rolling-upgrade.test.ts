@@ -162,7 +162,7 @@ t.test(
         t.equal(code, 1)
         t.match(
           stdout + stderr,
-          /upgrade it first|level \d, the newest that its controller supports.*upgrade the remaining brokers/s,
+          /upgrade it first|level \d+, the newest that its controller supports.*upgrade the remaining brokers/s,
           'mixed builds',
         )
       }

@@ -102,8 +102,9 @@ const fileOf = ({ place }: Block): string => `${place.replace(/\W/g, '-')}.mjs`
 
 /** Returns the file name in a program's first line, if the page itself runs that file. */
 function invokedNameOf({ code }: Block, blocks: readonly Block[]): string | undefined {
-  const name = /^\/\/ (\w+\.mjs)\n/.exec(code)?.[1]
-  return blocks.some((block) => block.code.includes(`$ node ${name}\n`)) ? name : undefined
+  const name = /^\/\/ ([\w-]+\.mjs)\n/.exec(code)?.[1]
+  const invocation = new RegExp(`^\\$ node ${name}($| && )`, 'm')
+  return blocks.some((block) => invocation.test(block.code)) ? name : undefined
 }
 
 function pageSession(page: Page, pages: readonly Page[]): Session {
