@@ -188,6 +188,8 @@ class Life {
     const fault = crashes
       ? cluster.faults.failRequests({ ...match, error: 'COORDINATOR_LOAD_IN_PROGRESS' })
       : null
+    // With the consumer protocol, the first member may own all partitions, and keeps them until it has committed.
+    setTimeout(() => fault?.undo(), 30_000)
     await this.#scaleUp(2 + below(2))
     await this.#untilCommitted(firstTopic, 1)
     this.model.unstarted.clear()
@@ -361,6 +363,7 @@ class Life {
   async #failOver(): Promise<void> {
     const { model } = this
     const earlier = new Set(model.partitions.flatMap(({ records }) => records))
+    const started = await this.#startedTopics()
     await this.#sites.startStandby()
     await this.#take([oneOf(this.#briefSteps)])
     if (below(2) === 0) this.#sites.stallCopy()
@@ -377,23 +380,31 @@ class Life {
       place.records = place.records.filter(({ offset }) => offset < (lost?.offset ?? Infinity))
       return end !== undefined
     })
-    await this.#restartAfterPromotion(earlier)
+    await this.#restartAfterPromotion(started)
   }
 
-  /** A start that the standby has not got is a first start again, and one that it has got in part is in doubt. */
-  async #restartAfterPromotion(earlier: ReadonlySet<ModelRecord>): Promise<void> {
+  async #startedTopics(): Promise<Set<string>> {
+    return new Set((await this.#admin.committedOffsets(groupId)).map(({ topic }) => topic))
+  }
+
+  /**
+   * A standby knows only the copied offsets. So a start that was not committed before the copy began may be a first start
+   * again, or be copied in part.
+   */
+  async #restartAfterPromotion(started: ReadonlySet<string>): Promise<void> {
     const { model } = this
     const { startsAtEnd = false, usesPattern = false } = this.#variant
-    const offsets = await this.#admin.committedOffsets(groupId)
-    for (const { topic, partition, records } of startsAtEnd && !usesPattern ? model.partitions : []) {
-      const copied = offsets.filter((one) => one.topic === topic)
-      if (copied.some((one) => one.partition === partition)) continue
-      if (records.some((one) => earlier.has(one))) continue
+    const copied = await this.#startedTopics()
+    const isIn = (topics: ReadonlySet<string>, topic: string) =>
+      usesPattern ? topics.size > 0 : topics.has(topic)
+    const doubtful = model.topics.filter((topic) => startsAtEnd && !isIn(started, topic))
+    for (const topic of doubtful) {
       model.startsInDoubt.add(topic)
-      if (copied.length === 0) for (const record of records) record.isDue = false
+      if (isIn(copied, topic)) continue
+      for (const { records } of model.partitionsOf(topic)) for (const record of records) record.isDue = false
     }
     await this.#scaleUp(1 + below(2))
-    if (!usesPattern) for (const topic of model.topics) await this.#untilCommitted(topic)
+    for (const topic of doubtful) await this.#untilCommitted(topic)
   }
 
   async #catchUp(): Promise<void> {
