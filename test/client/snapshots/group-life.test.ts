@@ -288,12 +288,14 @@ class Life {
     const random = this.#random
     const earlier = new Set(this.#partitions.flatMap(({ records }) => records))
     await this.#sites.startStandby()
-    if (random.chance(0.75)) {
+    // One life in every run keeps the copy behind, whatever a change of the client does to the random draws.
+    const staysBehind = this.#plan.protocol === 'classic' && this.#stage.seed === 1
+    if (staysBehind || random.chance(0.75)) {
       await this.#take([pick(this.#briefSteps, random)])
       const stall = this.#sites.stallCopy()
       await this.#take([pick(this.#briefSteps, random), () => this.#stage.sleep('6s')])
       await this.#produce()
-      if (random.chance(0.75)) stall.undo()
+      if (!staysBehind && random.chance(0.75)) stall.undo()
       await this.#stage.sleep(pick([5, 300, 1000], random))
     }
     for (const member of [...this.#members.splice(0), this.#plainMember]) member?.crash()
