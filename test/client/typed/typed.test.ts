@@ -270,15 +270,13 @@ t.test('a transaction without a function is aborted by a record that cannot be s
 
 t.test('the records after a snapshot have types', async (t) => {
   const topic = `typed-${randomUUID()}`
-  await client
-    .admin()
-    .createTopics([
-      {
-        name: topic,
-        partitions: 1,
-        configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' },
-      },
-    ])
+  await client.admin().createTopics([
+    {
+      name: topic,
+      partitions: 1,
+      configs: { 'cleanup.policy': 'snapshot', 'lograft.snapshot.undo.ms': '0' },
+    },
+  ])
   const typed = numbers(topic)
   await typed.producer().sendAll([1, 2, 3].map((value) => ({ topic, value })))
   await typed.snapshots.save({ topic, partition: 0, offset: 2, content: '3' })

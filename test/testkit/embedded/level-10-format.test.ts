@@ -31,7 +31,10 @@ async function checkGroups(t: Test, client: Client): Promise<void> {
     stopAtEnd: true,
   })
   const sums: number[] = []
-  for await (const { value, state } of totals) sums.push((state.sum += Number(value)))
+  for await (const { value, state } of totals) {
+    state.sum += Number(value)
+    sums.push(state.sum)
+  }
   t.strictSame(sums, [16], 'a group continues from its state')
 
   await using survivor = client.consumer({
