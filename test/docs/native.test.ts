@@ -24,8 +24,10 @@ t.test(
       .flatMap((top) => pathsBelow(join(root, top)).map((file) => `${top}/${file}`))
       .filter((path) => path.endsWith('.ts') && signs.test(readFileSync(join(root, path), 'utf8')))
     t.ok(users.includes('src/io/page-cache-calls.ts'))
+    // This file looks at the symbols of an application's values, and not at those of Node's objects.
+    const exempt = 'client/base/hidden-content.ts'
     t.strictSame(
-      users.filter((path) => !page.includes(path)),
+      users.filter((path) => path !== exempt && !page.includes(path)),
       [],
     )
   },
