@@ -179,7 +179,8 @@ t.test('an only controller stops at a corrupt last write of the metadata, until 
     await cluster.stop()
     const barrier = cluster.files(1).get(`${directory}/barrier`)!
     await cluster.start()
-    await cluster.createTopic('latest', 1)
+    // A batch ends with a zero byte. With a name that leaves only that byte in the last sector, the write would look torn.
+    await cluster.createTopic('latest-of-all-topics', 1)
     cluster.machine(1).kill()
     cluster.write(1, `${directory}/barrier`, barrier)
     flipBit(cluster, 1, directory, 'latest')
