@@ -23,13 +23,13 @@ const leaks = [
     name: 'the server remembers closed connections',
     operation: 'connections',
     resource: 'heap',
-    edits: [edit('server/server', 'this.#connections.delete(connection);', '')],
+    edits: [edit('server/server', 'this.#connections.delete(connection)', '')],
   },
   {
     name: 'a segment does not close its file',
     operation: 'topics',
     resource: 'descriptors',
-    edits: [edit('log/segment/segment', 'this.file.close();', '')],
+    edits: [edit('log/segment/segment', 'this.file.close()', '')],
     skip: process.platform === 'win32' && 'platform: Windows does not list descriptors',
   },
 ] as const
