@@ -68,6 +68,8 @@ t.test('a host with several brokers needs no options', async (t) => {
   cpSync(original.dataDir, copy.dataDir, { recursive: true })
   const { newClusterId, survivors } = JSON.parse((await fork(copy.dataDir, '--yes', '--json')).stdout)
   t.strictSame(survivors, [1, 1001])
+  // A host derives its other ports from a kept port, and any outgoing connection may hold those.
+  original.configure({ port: 0 })
   await Promise.all([original.start(), copy.start()])
   t.match(await on(copy, 'cluster', 'status', '--check'), { code: 0, stdout: `cluster ${newClusterId}` })
   t.notMatch(await on(original, 'cluster', 'status'), { stdout: newClusterId })
