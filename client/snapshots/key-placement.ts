@@ -4,7 +4,7 @@
  */
 import { describeConfigs } from '../admin/admin-configs.ts'
 import { describeValue } from '../base/describe-value.ts'
-import { asKafkaError, InvalidArgument, KafkaError } from '../base/errors.ts'
+import { InvalidArgument, KafkaError } from '../base/errors.ts'
 import { checkBoolean, checkFunction } from '../base/options.ts'
 import { partitionName } from '../base/partition.ts'
 import type { ConsumerRecord } from '../base/record.ts'
@@ -74,21 +74,10 @@ export async function guardKeys(
 
 /** Resolves with 0 if no partitions are known to have been added. */
 async function initialPartitionsOf(cluster: Cluster, name: string): Promise<number> {
-  try {
-    const [config] = await cluster.retryUntilTopicExists(`configs of topic ${name}`, () =>
-      describeConfigs(cluster, { type: 'topic', name }, [initialPartitionsConfig]),
-    )
-    return Number(config?.value ?? 0)
-  } catch (error) {
-    const { code } = asKafkaError(error)
-    if (code !== 'TOPIC_AUTHORIZATION_FAILED') throw error
-    // Apache Kafka requires DescribeConfigs, and lograft only Read.
-    cluster.settings.logger.warn(
-      { code, topic: name },
-      `consumer: it cannot check whether partitions were added to ${name}, because this user may not describe its configs`,
-    )
-    return 0
-  }
+  const [config] = await cluster.retryUntilTopicExists(`configs of topic ${name}`, () =>
+    describeConfigs(cluster, { type: 'topic', name }, [initialPartitionsConfig]),
+  )
+  return Number(config?.value ?? 0)
 }
 
 function checkNoneAdded(topic: string, before: number, present: number): void {
