@@ -7,7 +7,7 @@
 export const hasNamedProperties = (array: readonly unknown[]): boolean =>
   Object.values(array).length > array.length
 
-/** A method such as `Symbol.iterator` is no data. */
+/** Ignores methods such as `Symbol.iterator`, because a method holds no data that JSON could lose. */
 export function hasSymbolProperties(value: object): boolean {
   for (const symbol of Object.getOwnPropertySymbols(value)) {
     const member = Object.getOwnPropertyDescriptor(value, symbol)

@@ -133,7 +133,7 @@ export function json<T>(
 
 type LossContext = SerdeContext & { readonly [strippedSlot]?: StrippedSlot }
 
-/** Tells a table that reads this JSON of a number that it could not write back. */
+/** Records the path of a number that parsing has rounded, so that a table can refuse to write the value back. */
 export function noteRounded(json: string | Buffer, context: LossContext | undefined): void {
   const slot = context?.[strippedSlot]
   if (slot === undefined) return

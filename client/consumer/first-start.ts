@@ -46,7 +46,7 @@ export class FirstStart {
   /** Monotonic milliseconds of the first of these failures. */
   #failingSince = 0
 
-  /** Returns null for a consumer without a group, one that must not commit by itself, or if all its topics start at the beginning. */
+  /** Returns null if the consumer has no group, must not commit by itself, or starts all its topics at the beginning. */
   static of(cluster: Cluster, settings: ConsumerSettings, committer: OffsetCommitter): FirstStart | null {
     const { groupId, from, topics, assignments } = settings
     if (groupId === null || assignments?.every((one) => one.from !== undefined) === true) return null

@@ -14,7 +14,7 @@ export function usableSnapshots(series: StoredSeries | undefined): NamedSnapshot
  */
 export function predecessorOf(all: readonly StoredSeries[], id: SeriesId): StoredSeries | undefined {
   const earlier = usableVersions(all, id).filter(({ version }) => version <= id.version)
-  // A copy of the topic, as on a standby, has no times of use.
+  // A standby does not know when each version last ran, so the highest version counts as the latest.
   if (earlier.every(({ usedAtMs }) => usedAtMs === 0)) earlier.sort((a, b) => a.version - b.version)
   return earlier.at(-1)
 }

@@ -9,7 +9,7 @@ import { count } from './format.ts'
 
 const timeoutMs = 10_000
 
-/** A failed request only changes the sentence, because the snapshot is saved. */
+/** Describes when the covered records will be deleted. A failed request makes the text less precise, because the save has succeeded. */
 export async function forecastDeletion(client: Client, saved: Snapshot): Promise<string> {
   const { topic, partition } = saved
   const admin = client.admin({ timeoutMs })
